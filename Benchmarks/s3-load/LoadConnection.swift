@@ -32,7 +32,7 @@ final class LoadPlan: Sendable {
 }
 
 struct LoadResult: Sendable {
-    var latencies = LatencyHistogram()
+    var latencies = Latencies()
     var errorCount = 0
     /// All answers, those of the time of warming up too.
     var answerCount = 0
@@ -69,7 +69,7 @@ final class LoadConnection: ChannelInboundHandler {
         dueAt = .now() + .nanoseconds(Int64(Double(plan.interval?.nanoseconds ?? 0) * share))
     }
 
-    func channelActive(context: ChannelHandlerContext) {
+    func handlerAdded(context: ChannelHandlerContext) {
         sendNext(context)
     }
 

@@ -20,43 +20,20 @@ struct RequestList: Sendable {
     }
 }
 
-/// Counts of latencies by microsecond up to 100 ms, and by millisecond above.
-struct LatencyHistogram: Sendable {
-    private static let fineCount = 100_000
-    private var fine = [UInt32](repeating: 0, count: fineCount)
-    private var coarse = [UInt32](repeating: 0, count: 60_000)
-    private(set) var count = 0
-    private(set) var microsecondsMax = 0
+/// The latency of each request. A histogram for each of 1,000 connections would take longer to clear than the measurement lasts.
+struct Latencies: Sendable {
+    private var microseconds: [Int] = []
 
-    mutating func record(nanoseconds: Int64) {
-        count += 1
-        let microseconds = Int(max(nanoseconds, 0) / 1000)
-        microsecondsMax = max(microsecondsMax, microseconds)
-        if microseconds < Self.fineCount {
-            fine[microseconds] += 1
-        } else {
-            coarse[min(microseconds / 1000, coarse.count - 1)] += 1
-        }
-    }
+    var count: Int { microseconds.count }
+    var microsecondsMax: Int { microseconds.max() ?? 0 }
 
-    mutating func merge(_ other: LatencyHistogram) {
-        count += other.count
-        microsecondsMax = max(microsecondsMax, other.microsecondsMax)
-        for index in fine.indices { fine[index] += other.fine[index] }
-        for index in coarse.indices { coarse[index] += other.coarse[index] }
-    }
+    mutating func record(nanoseconds: Int64) { microseconds.append(Int(max(nanoseconds, 0) / 1000)) }
+
+    mutating func merge(_ other: Latencies) { microseconds += other.microseconds }
 
     /// Microseconds.
+    /// - Parameter fraction: 0 ..< 1.
     func percentile(_ fraction: Double) -> Int {
-        var left = Int(Double(count) * fraction)
-        for (microseconds, count) in fine.enumerated() {
-            left -= Int(count)
-            if left < 0 { return microseconds }
-        }
-        for (milliseconds, count) in coarse.enumerated() {
-            left -= Int(count)
-            if left < 0 { return milliseconds * 1000 }
-        }
-        return 0
+        microseconds.isEmpty ? 0 : microseconds.sorted()[Int(Double(count) * fraction)]
     }
 }

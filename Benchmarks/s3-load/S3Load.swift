@@ -39,6 +39,12 @@ struct S3Load: AsyncParsableCommand {
     func run() async throws {
         let requests = makeRequests()
         let group = MultiThreadedEventLoopGroup(numberOfThreads: loops)
+        // All connect first: under load that takes seconds, in which fewer clients would be measured.
+        let bootstrap = ClientBootstrap(group: group).channelOption(.tcpOption(.tcp_nodelay), value: 1)
+        var channels: [any Channel] = []
+        for number in 0..<connections {
+            channels.append(try await bootstrap.connect(host: host, port: port[number % port.count]).get())
+        }
         let start = NIODeadline.now()
         let processorSecondsAtStart = processorSeconds
         let warmUp = warmUp ?? (kind == .put ? 0 : 1)
@@ -47,19 +53,16 @@ struct S3Load: AsyncParsableCommand {
             interval: rate > 0 ? .nanoseconds(Int64(Double(connections) / rate * 1e9)) : nil,
             measureFrom: start + .nanoseconds(Int64(warmUp * 1e9)),
             end: start + .nanoseconds(Int64((warmUp + seconds) * 1e9)))
-        let bootstrap = ClientBootstrap(group: group)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
         let results = try await withThrowingTaskGroup(of: LoadResult.self) { tasks in
-            for number in 0..<connections {
-                let channel = try await bootstrap.connect(host: host, port: port[number % port.count]) { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        let connection = LoadConnection(
-                            plan: plan, share: Double(number) / Double(connections), eventLoop: channel.eventLoop)
-                        try channel.pipeline.syncOperations.addHandler(connection)
-                        return connection.result.futureResult
-                    }
+            for (number, channel) in channels.enumerated() {
+                let result = channel.eventLoop.submit {
+                    let connection = LoadConnection(
+                        plan: plan, share: Double(number) / Double(connections), eventLoop: channel.eventLoop)
+                    guard channel.isActive else { throw ChannelError.eof }
+                    try channel.pipeline.syncOperations.addHandler(connection)
+                    return connection.result.futureResult
                 }
-                tasks.addTask { try await channel.get() }
+                tasks.addTask { try await result.get().get() }
             }
             var all = LoadResult()
             for try await result in tasks {
