@@ -95,6 +95,16 @@ extension RaftCore {
         return reads.add()
     }
 
+    /// Answers a follower's request of this term at once if the two are a quorum, as among three voters.
+    ///
+    /// A round of heartbeats shows that a quorum was in this term after the reads had begun, so that no later leader had committed anything
+    /// by then. The request shows the same of its sender, which sent it after its reads had begun, and the leader knows it of itself.
+    mutating func takeRead(of node: NodeID, position: UInt64) {
+        let areQuorum = electorate.vote { $0 == id || $0 == node } == .won
+        guard areQuorum, log.term(at: log.commit) == term else { return leadership.reads.add(node, position: position) }
+        send(.readIndexResponse(position: position, index: log.commit), to: node)
+    }
+
     /// Begins a round for the reads that wait, or asks the leader for one.
     mutating func flushReads() {
         guard role == .leader else {

@@ -34,9 +34,7 @@ extension RaftCore {
             // Only from the leader, which may hand over without a pre-vote.
             if role == .follower, leader == message.from || leader == nil { campaign(.transfer) }
         case .readIndex(let position):
-            if role == .leader, peers.position(of: message.from) != nil {
-                leadership.reads.add(message.from, position: position)
-            }
+            if role == .leader, peers.position(of: message.from) != nil { takeRead(of: message.from, position: position) }
         case .readIndexResponse(let position, let index):
             if leader == message.from { confirmOwnReads(upTo: position, index: index) }
         case .removed: break
