@@ -6,8 +6,14 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     /// First, so that its place does not depend on `Base`.
     private(set) var overlay: TransactionOverlay
     private let base: Base
+    /// See `RocksDBStore.makeNonblockingTransaction`.
+    let mayWait: Bool
 
-    init(base: Base, familyCount: Int) {
+    /// Of a value that a nonblocking transaction reads. A larger one, as the manifest of many parts, stands for much work to come.
+    private static var nonblockingValueByteCountMax: Int { 4 << 10 }
+
+    init(base: Base, familyCount: Int, mayWait: Bool = true) {
+        self.mayWait = mayWait
         overlay = TransactionOverlay(familyCount: familyCount)
         self.base = base
     }
@@ -40,13 +46,27 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         if let write = overlay.write(for: key, in: family) {
             return write.map { unsafe body($0.span.bytes) }
         }
-        return try base.withValue(key, in: family, tier: tier, body)
+        if mayWait { return try base.withValue(key, in: family, tier: tier, body) }
+        var byteCount = 0
+        let result = try base.withValue(key, in: family, tier: .memory) { value in
+            byteCount = value.byteCount
+            return body(value)
+        }
+        guard byteCount <= Self.nonblockingValueByteCountMax else { throw .wouldBlock }
+        return result
     }
 
     package func makeCursor(
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?, tier: ReadTier
     ) throws(KeyValueStoreError) -> OverlayCursor<Base.Cursor> {
+        guard mayWait else { throw .wouldBlock }
         let cursor = try base.makeCursor(in: family, from: lowerBound, to: upperBound, tier: tier)
         return OverlayCursor(base: cursor, overlay: overlay.cursor(in: family, from: lowerBound, to: upperBound))
+    }
+}
+
+extension KeyValueStoreError {
+    static var wouldBlock: KeyValueStoreError {
+        KeyValueStoreError(.incomplete, "a nonblocking transaction would have to wait")
     }
 }

@@ -2,7 +2,8 @@ import CRocksDB
 
 extension RocksDBDatabase {
     /// Commits the writes atomically. The caller excludes other writers.
-    func write(_ overlay: TransactionOverlay, synced: Bool) throws(KeyValueStoreError) {
+    /// - Throws: `.incomplete` if writes are stalled and `mayWait` is false. Nothing is written then.
+    func write(_ overlay: TransactionOverlay, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
         let batch = unsafe rocksdb_writebatch_create()
         defer { unsafe rocksdb_writebatch_destroy(batch) }
         for range in overlay.deletedRanges {
@@ -25,16 +26,16 @@ extension RocksDBDatabase {
                 }
             }
         }
-        try unsafe write(batch, synced: synced)
+        try unsafe write(batch, synced: synced, mayWait: mayWait)
         if synced && !usesWriteAheadLog { try flush() }
     }
 
-    private func write(_ batch: OpaquePointer?, synced: Bool) throws(KeyValueStoreError) {
-        // A thread's own, and nothing reads the counters: each comparison of keys would count itself.
-        rocksdb_set_perf_level(CInt(rocksdb_disable))
+    private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool = true) throws(KeyValueStoreError) {
+        Self.disablePerformanceCounters()
         let options = unsafe rocksdb_writeoptions_create()
         defer { unsafe rocksdb_writeoptions_destroy(options) }
         unsafe rocksdb_writeoptions_disable_WAL(options, usesWriteAheadLog ? 0 : 1)
+        unsafe rocksdb_writeoptions_set_no_slowdown(options, mayWait ? 0 : 1)
         unsafe rocksdb_writeoptions_set_sync(options, usesWriteAheadLog && synced ? 1 : 0)
         try unsafe checkingRocksDB(path: path) { unsafe rocksdb_write(handle, options, batch, $0) }
     }

@@ -77,6 +77,9 @@ import Synchronization
         return unsafe families[family.index]
     }
 
+    /// The setting is a thread's own, and nothing reads the counters: each comparison of keys would count itself.
+    static func disablePerformanceCounters() { rocksdb_set_perf_level(CInt(rocksdb_disable)) }
+
     private static func check(_ families: [ColumnFamily], path: String) throws(KeyValueStoreError) {
         let names = Set(families.map(\.name))
         guard names.count == families.count, !names.contains(defaultFamilyName), !names.contains("") else {

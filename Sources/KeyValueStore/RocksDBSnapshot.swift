@@ -38,6 +38,7 @@ import CRocksDB
     ) throws(KeyValueStoreError) -> Result? {
         guard let database else { throw .storeIsClosed }
         let familyHandle = try unsafe database.family(family)
+        RocksDBDatabase.disablePerformanceCounters()
         var message: UnsafeMutablePointer<CChar>?
         let options = unsafe tier == .all ? optionsForAll : optionsForMemory
         let pinned = unsafe key.withCBytes { start, count in
@@ -61,6 +62,7 @@ import CRocksDB
     ) throws(KeyValueStoreError) -> RocksDBCursor {
         guard let database else { throw .storeIsClosed }
         let familyHandle = try unsafe database.family(family)
+        RocksDBDatabase.disablePerformanceCounters()
         return unsafe RocksDBCursor(
             database, family: familyHandle, readOptions: Self.makeReadOptions(tier, snapshot: snapshot),
             from: lowerBound, to: upperBound)

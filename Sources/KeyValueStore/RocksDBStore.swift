@@ -14,8 +14,8 @@ import Synchronization
 /// A failed write makes the store read-only: it is unknown how much of it reached the disk, so every later write throws
 /// the same error until the store is opened anew. Reads go on.
 ///
-/// Any thread may call any method. `commit`, `flush`, `createCheckpoint` and `close` block and have no place on event loops;
-/// commits and flushes exclude each other.
+/// Any thread may call any method. `flush`, `createCheckpoint`, `close` and the commit of an ordinary transaction block, and have no place on
+/// event loops; commits and flushes exclude each other.
 package final class RocksDBStore: KeyValueStore {
     private struct Writer: ~Copyable {
         /// Why the store is read-only.
@@ -65,11 +65,19 @@ package final class RocksDBStore: KeyValueStore {
         RocksDBTransaction(base: RocksDBSnapshot(currentDatabase, pinned: false), familyCount: familyCount)
     }
 
+    /// A transaction for an event loop, in a store without a write-ahead log. It throws `.incomplete`, and leaves the store as it is, for
+    /// whatever may take long: a read from the disk, a large value, a cursor, a `.synced` commit, a commit beside a flush or a write stall.
+    package func makeNonblockingTransaction() -> RocksDBTransaction {
+        RocksDBTransaction(base: RocksDBSnapshot(currentDatabase, pinned: false), familyCount: familyCount, mayWait: false)
+    }
+
     package func commit(
         _ transaction: RocksDBTransaction, durability: WriteDurability
     ) throws(KeyValueStoreError) {
-        try write { database throws(KeyValueStoreError) in
-            try database.write(transaction.overlay, synced: durability == .synced)
+        let mayWait = transaction.mayWait
+        try write(mayWait: mayWait) { database throws(KeyValueStoreError) in
+            guard mayWait || durability == .buffered && !database.usesWriteAheadLog else { throw .wouldBlock }
+            try database.write(transaction.overlay, synced: durability == .synced, mayWait: mayWait)
         }
     }
 
@@ -101,10 +109,10 @@ package final class RocksDBStore: KeyValueStore {
 
     /// Runs `body` as the only writer, and remembers its failure.
     private func write(
-        _ body: (RocksDBDatabase) throws(KeyValueStoreError) -> Void
+        mayWait: Bool = true, _ body: (RocksDBDatabase) throws(KeyValueStoreError) -> Void
     ) throws(KeyValueStoreError) {
         guard let database = currentDatabase else { throw .storeIsClosed }
-        try writer.withLock { writer throws(KeyValueStoreError) in
+        func run(_ writer: inout Writer) throws(KeyValueStoreError) {
             if database.isClosed { throw .storeIsClosed }
             guard database.access == .all else {
                 throw KeyValueStoreError(.invalidArgument, "the store at \(path) is open for reading only")
@@ -115,9 +123,12 @@ package final class RocksDBStore: KeyValueStore {
             do throws(KeyValueStoreError) {
                 try body(database)
             } catch {
-                writer.failure = error
+                if mayWait || error.code != .incomplete { writer.failure = error }
                 throw error
             }
         }
+        if mayWait { return try writer.withLock { writer throws(KeyValueStoreError) in try run(&writer) } }
+        let done: Void? = try writer.withLockIfAvailable { writer throws(KeyValueStoreError) in try run(&writer) }
+        if done == nil { throw .wouldBlock }
     }
 }

@@ -82,6 +82,11 @@ extension SortedBytesMap {
 
         mutating func put(_ value: Value, for key: [UInt8]) -> (old: Value?, split: (separator: [UInt8], right: Node)?) {
             if isLeaf {
+                // Most batches have a few records in each family: to grow from one to these would take five allocations.
+                if keys.isEmpty {
+                    keys.reserveCapacity(16)
+                    values.reserveCapacity(16)
+                }
                 let (index, found) = search(key)
                 if found {
                     let old = values[index]

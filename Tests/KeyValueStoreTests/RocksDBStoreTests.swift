@@ -49,6 +49,32 @@ struct RocksDBStoreTests {
         }
     }
 
+    @Test("refuses a nonblocking transaction whatever may take long, and goes on")
+    func nonblocking() throws {
+        func isRefused(_ body: () throws -> Void) -> Bool {
+            do { try body() } catch { return (error as? KeyValueStoreError)?.code == .incomplete }
+            return false
+        }
+        var options = RocksDBOptions()
+        options.usesWriteAheadLog = false
+        let store = try RocksDBStore(path: path, families: families, options: options)
+        try store.put([1], for: [1], .synced)
+        try store.put([2], for: [2], .buffered)
+        try store.put(Array(repeating: 3, count: 5000), for: [3], .buffered)
+
+        let transaction = store.makeNonblockingTransaction()
+        #expect(isRefused { _ = try transaction.get([1]) }, "it is only on the disk")
+        #expect(try transaction.get([2]) == [2])
+        #expect(isRefused { _ = try transaction.get([3]) }, "it is large")
+        #expect(try transaction.get([4]) == nil)
+        #expect(isRefused { _ = try transaction.makeCursor(in: small, from: nil, to: nil, tier: .all) })
+        transaction.put([4], for: [4], in: small)
+        #expect(isRefused { try store.commit(transaction, durability: .synced) })
+        #expect(try store.makeSnapshot().get([4]) == nil)
+        try store.commit(transaction, durability: .buffered)
+        #expect(try store.makeSnapshot().get([4]) == [4])
+    }
+
     @Test("keeps every synced and buffered commit over a crash of the process")
     func crashedWithLog() throws {
         let store = try RocksDBStore(path: path, families: families)

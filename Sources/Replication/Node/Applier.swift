@@ -7,13 +7,15 @@ import ReplicaCore
 import StoredBodies
 import Synchronization
 
-/// The one thread that changes the state: applies committed entries, as many as wait in one batch, and publishes what readers see.
+/// What changes the state: applies committed entries, as many as wait in one batch, and publishes what readers see.
 ///
 /// ```
 ///   entries ─► apply each ─► commit (one batch, applied index inside) ─► publish the view ─► report
 ///      ▲                          │
 ///      └── what comes meanwhile makes the next batch
 /// ```
+///
+/// A thread of its own does that. While the thread is idle, the Raft loop applies a lone write itself (`applyAtOnce`).
 ///
 /// The store writes no log of its own: after a crash the Raft log is applied again from where the store was flushed.
 /// An error is final for the node: what the store holds is for the next start to find out.
@@ -34,7 +36,6 @@ final class Applier: Sendable {
         case failed(detail: String)
     }
 
-    /// What the thread owns.
     private struct State {
         var store: RocksDBStore
         var machine: ReplicatedStateMachine
@@ -65,7 +66,7 @@ final class Applier: Sendable {
     private let metrics: ReplicationMetrics
     private let onEvent: @Sendable (Event) -> Void
     private let queue = Monitor(Queue())
-    /// Used by the thread; taking snapshots only asks for the store.
+    /// Held while a batch is applied; taking snapshots only asks for the store.
     private let state: Mutex<State>
     private let thread = Mutex<PlainThread?>(nil)
 
@@ -94,6 +95,34 @@ final class Applier: Sendable {
     func takeFiles(from source: @escaping FileSource) { files.withLock { $0 = source } }
 
     func submit(_ work: Work) { queue.change { $0.work.append(work) } }
+
+    /// What takes the caller less time than to wake the thread and be woken by it.
+    private static let atOnceLimits = ApplyLimits(countMax: 4, byteCountMax: 4 << 10)
+
+    /// Applies a few small entries on the caller's thread, without blocking.
+    ///
+    /// - Precondition: the thread has reported all entries before them.
+    /// - Returns: nil: nothing has changed, and they are to be submitted. The thread also finds and reports every failure.
+    func applyAtOnce(_ entries: [Entry]) -> ApplyReport? {
+        let (limits, begin) = (Self.atOnceLimits, ContinuousClock.now)
+        guard entries.count <= limits.countMax, entries.reduce(0, { $0 + $1.payload.count }) <= limits.byteCountMax else {
+            return nil
+        }
+        let report = state.withLockIfAvailable { state -> ApplyReport? in
+            // A state machine that has thrown is of no use, so that a copy makes the attempt.
+            var next = state
+            let transaction = next.store.makeNonblockingTransaction()
+            guard case .batch(let batch)? = try? next.machine.nextStep(of: entries[...], within: self.limits),
+                batch.count == entries.count, let report = try? next.machine.apply(batch, in: transaction),
+                report.effects.isEmpty, (try? commit(transaction, of: report, next)) != nil
+            else { return nil }
+            state = next
+            return report
+        }
+        guard case let report?? = report else { return nil }
+        finish(entries, report, since: begin)
+        return report
+    }
 
     /// Finishes what waits, ends the thread and closes the store. Blocks.
     func close() {
@@ -169,31 +198,36 @@ final class Applier: Sendable {
 
     private func apply(_ batch: [Entry]) -> Bool {
         let begin = ContinuousClock.now
-        let result = state.withLock { state in
-            Result { () throws(ApplyFailure) in
+        do throws(ApplyFailure) {
+            let report = try state.withLock { state throws(ApplyFailure) in
                 let transaction = state.store.makeTransaction()
                 let report = try state.machine.apply(batch, in: transaction)
-                do throws(KeyValueStoreError) {
-                    try state.store.commit(transaction, durability: report.durability)
-                } catch { throw .store(.store(error)) }
-                publish(state, report.effects)
+                try commit(transaction, of: report, state)
                 return report
             }
-        }
-        switch result {
-        case .success(let report):
-            // After the publication: see `BodyLifetimes`.
-            if let restore = report.restore { bodies.hold.apply(restore) }
-            bodies.ledger.applied(
-                referenced: report.effects.referencedBodies, released: report.effects.releasedBodies, upTo: report.index)
-            bodies.lifetimes.release(report.effects.releasedBodies)
-            metrics.applied(batch.count, index: report.index, in: ContinuousClock.now - begin)
+            finish(batch, report, since: begin)
             onEvent(.applied(report))
             return true
-        case .failure(let failure):
-            onEvent(.applyFailed(failure))
+        } catch {
+            onEvent(.applyFailed(error))
             return false
         }
+    }
+
+    private func commit(_ transaction: RocksDBTransaction, of report: ApplyReport, _ state: State) throws(ApplyFailure) {
+        do throws(KeyValueStoreError) {
+            try state.store.commit(transaction, durability: report.durability)
+        } catch { throw .store(.store(error)) }
+        publish(state, report.effects)
+    }
+
+    /// After the publication: see `BodyLifetimes`.
+    private func finish(_ batch: [Entry], _ report: ApplyReport, since begin: ContinuousClock.Instant) {
+        if let restore = report.restore { bodies.hold.apply(restore) }
+        bodies.ledger.applied(
+            referenced: report.effects.referencedBodies, released: report.effects.releasedBodies, upTo: report.index)
+        bodies.lifetimes.release(report.effects.releasedBodies)
+        metrics.applied(batch.count, index: report.index, in: ContinuousClock.now - begin)
     }
 
     private func publish(_ state: State, _ effects: ApplyEffects) {
@@ -235,7 +269,7 @@ final class Applier: Sendable {
         return outcome == .isThere
     }
 
-    /// Only this thread changes the state; the lock is for callers that ask for the store, which must not wait for so long.
+    /// Nobody else changes the state before the entry is reported; the lock is for callers that ask for the store, which must not wait for so long.
     private func replaceState(_ replacement: StateReplacement, _ entry: Entry) throws(ApplyFailure) -> ApplyReport {
         let old = state.withLock { $0.store }
         var machine = state.withLock { $0.machine }

@@ -104,6 +104,8 @@ package final class RaftNode: @unchecked Sendable {
     /// Of callers that have not been told yet.
     private var outcomes: [(caller: @Sendable (ProposalOutcome) -> Void, outcome: ProposalOutcome)] = []
     private var readOutcomes: [(caller: @Sendable (ReadOutcome) -> Void, outcome: ReadOutcome)] = []
+    /// Entries to be applied at the end of this turn.
+    private var committed: [Entry] = []
     private var isActing = false
     private var willAct = false
     private var notes = NoteGate()
@@ -306,19 +308,35 @@ package final class RaftNode: @unchecked Sendable {
         guard !isActing else { return }
         isActing = true
         defer { isActing = false }
-        while true {
-            while let action = log.nextAction() { perform(action) }
-            let effects = replica.takeEffects()
-            if effects.isEmpty { break }
-            for effect in effects { perform(effect) }
-        }
-        transport.flush()
+        repeat {
+            while true {
+                while let action = log.nextAction() { perform(action) }
+                let effects = replica.takeEffects()
+                if effects.isEmpty { break }
+                for effect in effects { perform(effect) }
+            }
+            // Peers do not wait for what is applied here.
+            transport.flush()
+        } while applyCommitted()
         version.store(replica.local.version.rawValue, ordering: .relaxed)
         // One after the other, so that all callers of an event loop are one wake-up to it.
         for (caller, outcome) in outcomes { caller(outcome) }
         outcomes.removeAll(keepingCapacity: true)
         for (caller, outcome) in readOutcomes { caller(outcome) }
         readOutcomes.removeAll(keepingCapacity: true)
+    }
+
+    /// - Returns: whether entries were applied on this loop, and the replica has been told.
+    private func applyCommitted() -> Bool {
+        guard let first = committed.first else { return false }
+        let entries = committed
+        committed = []
+        guard first.index == replica.local.applied.next, let report = applier.applyAtOnce(entries) else {
+            applier.submit(.apply(entries))
+            return false
+        }
+        take(Applier.Event.applied(report))
+        return true
     }
 
     /// Clients of this node wait for what is being committed.
@@ -414,7 +432,7 @@ package final class RaftNode: @unchecked Sendable {
         case .fetch(let fetch): self.fetch(fetch)
         case .apply(let entries):
             if let last = entries.last { log.applying(upTo: last.index) }
-            applier.submit(.apply(entries))
+            committed += entries
         case .complete(let token, let outcome):
             if let caller = proposals.removeValue(forKey: token.rawValue) { outcomes.append((caller, outcome)) }
         case .completeRead(let token, let outcome):

@@ -68,6 +68,27 @@ struct ReplicatedMetadataEngineTests {
         }
     }
 
+    @Test("A lone write that needs the disk half way through is applied once")
+    func coldWrite() async throws {
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        try await use { engine in
+            try await retry { try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: "")) }
+            try await put("cold", engine)
+        }
+        try await use { engine in
+            try await retry { try await put("warm", engine) }
+            let changes = try ["new", "cold"].map { key in
+                MetadataChange.putObject(
+                    PutObject(
+                        bucket: Self.bucket, key: try ObjectKey(Array(key.utf8)), body: .inline(ByteBuffer(string: "x")),
+                        etag: ETag(high: 1, low: 2), owner: Self.owner))
+            }
+            _ = try await engine.write(.batchOps(changes)).get()
+            let usage = try await engine.bucketUsage(Self.bucket, read: .linearizable)
+            #expect(usage == BucketUsage(objectCount: 3, versionCount: 3, byteCount: 6))
+        }
+    }
+
     @Test("What was acknowledged is there after a restart, at every consistency")
     func restart() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -102,11 +123,9 @@ struct ReplicatedMetadataEngineTests {
             try await put("soon", engine, .eventual)
             try await put("behind", engine)
             #expect(try await get("soon", engine, .linearizable) == "soon")
-            var conditional = PutObject(
+            let request = PutObject(
                 bucket: Self.bucket, key: try ObjectKey(Array("soon".utf8)), body: .inline(ByteBuffer()),
-                etag: ETag(high: 0, low: 0), owner: Self.owner)
-            conditional.conditions.ifNoneMatch = [.any]
-            let request = conditional
+                etag: ETag(high: 0, low: 0), owner: Self.owner, conditions: WriteConditions(ifNoneMatch: [.any]))
             do {
                 _ = try await engine.putObject(request, consistency: .eventual)
                 Issue.record("a condition was ignored")
