@@ -26,7 +26,7 @@ let package = Package(
         .target(name: "AccessPolicy", dependencies: ["TextFormats"]),
         .target(name: "Addresses", dependencies: [nioCore]),
         .target(name: "CChecksum"),
-        .systemLibrary(name: "CMalloc"),
+        .systemLibrary(name: "CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
         .target(name: "CRocksDBLogger"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
@@ -230,7 +230,7 @@ let package = Package(
         .executableTarget(
             name: "rustfs-metadata",
             dependencies: [
-                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CMalloc",
+                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
                 "Configuration", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
                 "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", nioCore,

@@ -24,7 +24,7 @@ package struct ProcessMetrics: Sendable {
     }
 
     /// Memory of the process that is in the machine's now; nil where the kernel does not tell.
-    package var residentByteCount: Int? {
+    private var residentByteCount: Int? {
         guard let fields = Self.statFields(), fields.count > 21, let pages = Int(fields[21]) else { return nil }
         return pages * Int(pageBytes)
     }

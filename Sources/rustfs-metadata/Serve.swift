@@ -58,8 +58,6 @@ struct Serve: AsyncParsableCommand {
         signal(SIGHUP, SIG_IGN)
         let logger = bootstrapLogging(loaded.configuration.log)
         let metrics = bootstrapMetrics()
-        let returningMemory = Task { await Allocator.returnMemory() }
-        defer { returningMemory.cancel() }
         report(loaded, to: logger)
         do {
             try await Server(configuration: loaded.configuration, metrics: metrics, logger: logger).run()

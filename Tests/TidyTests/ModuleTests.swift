@@ -8,7 +8,7 @@ struct ModuleTests {
         "AccessPolicy": ["TextFormats"],
         "Addresses": [],
         "CChecksum": [],
-        "CMalloc": [],
+        "CJemalloc": [],
         "CRocksDB": [],
         "CRocksDBLogger": [],
         "Checksum": ["CChecksum"],
@@ -59,7 +59,8 @@ struct ModuleTests {
         ],
         "rustfs-simulate": ["SimulationKit"],
         "rustfs-metadata": [
-            "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CMalloc", "Configuration",
+            "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
+            "Configuration",
             "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI", "Notifications",
             "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry",
         ],
@@ -139,7 +140,7 @@ struct ModuleTests {
         // The test kit has its tests in FileSystemTests, which hold it to what POSIX does; StoredBodies in ObjectDataStoreTests, where
         // the ids are names of files.
         let untested: Set = [
-            "CChecksum", "CMalloc", "CRocksDB", "CRocksDBLogger", "FileSystemTestKit", "StoredBodies", "rustfs-admin",
+            "CChecksum", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileSystemTestKit", "StoredBodies", "rustfs-admin",
             "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })

@@ -1,2 +1,0 @@
-// The C library's allocator: Swift's module of that library leaves this header out.
-#include <malloc.h>
