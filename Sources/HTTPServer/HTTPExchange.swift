@@ -57,7 +57,7 @@ struct HTTPExchange {
 }
 
 /// The bytes of a streamed body between the socket and the handler.
-struct HTTPStreamedBody {
+final class HTTPStreamedBody {
     /// Bytes that have not arrived; `nil` when only the last chunk will tell.
     private(set) var remainingByteCount: UInt64?
     private var chunks = CircularBuffer<ByteBuffer>()
@@ -82,7 +82,7 @@ struct HTTPStreamedBody {
         !isComplete && failure == nil && !awaitsInterimResponse && bufferedByteCount < limits.streamedBodyBufferByteCountMax
     }
 
-    mutating func append(_ bytes: ByteBuffer) {
+    func append(_ bytes: ByteBuffer) {
         pass(bytes)
         guard failure == nil else { return }
         bufferedByteCount += bytes.readableBytes
@@ -96,20 +96,20 @@ struct HTTPStreamedBody {
     }
 
     /// The bytes have arrived, and no handler wants them.
-    mutating func pass(_ bytes: ByteBuffer) {
+    func pass(_ bytes: ByteBuffer) {
         if let remainingByteCount {
             self.remainingByteCount = remainingByteCount - min(remainingByteCount, UInt64(bytes.readableBytes))
         }
     }
 
     /// The body has arrived whole.
-    mutating func finish() {
+    func finish() {
         guard failure == nil else { return }
         isComplete = true
     }
 
     /// - Returns: how many bytes there were.
-    mutating func dropBuffered() -> Int {
+    func dropBuffered() -> Int {
         defer {
             bufferedByteCount = 0
             chunks.removeAll()
@@ -118,13 +118,13 @@ struct HTTPStreamedBody {
     }
 
     /// Hands the next bytes to `reader`, now or when they arrive.
-    mutating func pull(_ reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>, limits: HTTPServerLimits) {
+    func pull(_ reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>, limits: HTTPServerLimits) {
         precondition(self.reader == nil, "a body is pulled by one task at a time")
         self.reader = reader
         wakeReader(limits: limits)
     }
 
-    mutating func wakeReader(limits: HTTPServerLimits) {
+    func wakeReader(limits: HTTPServerLimits) {
         guard let reader else { return }
         if let chunk = takeChunk(byteCountMax: limits.streamedBodyChunkByteCountMax) {
             self.reader = nil
@@ -139,13 +139,13 @@ struct HTTPStreamedBody {
     }
 
     /// The response is complete: a handler that still pulls gets no more.
-    mutating func abandonReader() {
+    func abandonReader() {
         reader?.resume(returning: .failure(.connectionClosed))
         reader = nil
     }
 
     /// The body breaks off. What was received before is still handed out.
-    mutating func fail(_ error: HTTPBodyError) {
+    func fail(_ error: HTTPBodyError) {
         guard !isComplete, failure == nil else { return }
         failure = error
         guard bufferedByteCount == 0, let reader else { return }
@@ -153,7 +153,7 @@ struct HTTPStreamedBody {
         reader.resume(returning: .failure(error))
     }
 
-    private mutating func takeChunk(byteCountMax: Int) -> ByteBuffer? {
+    private func takeChunk(byteCountMax: Int) -> ByteBuffer? {
         guard var chunk = chunks.popFirst() else { return nil }
         if let next = chunks.first, chunk.readableBytes + next.readableBytes <= byteCountMax {
             // One allocation and one copy for all that is joined.

@@ -31,7 +31,7 @@ extension ByteBuffer {
 }
 
 extension OutputSpan<UInt8> {
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func append(_ text: StaticString) {
         unsafe append(copying: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
@@ -49,8 +49,9 @@ extension OutputSpan<UInt8> {
     /// The last two decimal digits of a number, with a zero in front.
     @inlinable @inline(__always)
     package mutating func append(twoDigits number: Int) {
-        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / 10 % 10))
-        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number % 10))
+        let number = UInt8(UInt32(truncatingIfNeeded: number) % 100)
+        append(UInt8(ascii: "0") + number / 10)
+        append(UInt8(ascii: "0") + number % 10)
     }
 
     /// Decimal digits, as many as it takes.
@@ -70,6 +71,7 @@ extension OutputSpan<UInt8> {
     }
 
     /// All eight digits at once, each in a byte of a word.
+    @inline(__always)
     private mutating func append(hexadecimal number: UInt32) {
         // 0xABCDEFGH to 0x0A0B0C0D0E0F0G0H.
         var digits = UInt64(number)

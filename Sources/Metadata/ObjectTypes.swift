@@ -67,21 +67,65 @@ package struct MetadataField: Hashable, Sendable {
 /// What a client says about an object besides its bytes.
 package struct ObjectAttributes: Hashable, Sendable {
     package var contentType: String?
-    package var cacheControl: String?
-    package var contentDisposition: String?
-    package var contentEncoding: String?
-    package var contentLanguage: String?
+    package var cacheControl: String? {
+        get { self[.cacheControl] }
+        set { self[.cacheControl] = newValue }
+    }
+    package var contentDisposition: String? {
+        get { self[.contentDisposition] }
+        set { self[.contentDisposition] = newValue }
+    }
+    package var contentEncoding: String? {
+        get { self[.contentEncoding] }
+        set { self[.contentEncoding] = newValue }
+    }
+    package var contentLanguage: String? {
+        get { self[.contentLanguage] }
+        set { self[.contentLanguage] = newValue }
+    }
     /// As sent: S3 echoes `Expires`, it does not interpret it.
-    package var expires: String?
-    package var websiteRedirectLocation: String?
+    package var expires: String? {
+        get { self[.expires] }
+        set { self[.expires] = newValue }
+    }
+    package var websiteRedirectLocation: String? {
+        get { self[.websiteRedirectLocation] }
+        set { self[.websiteRedirectLocation] = newValue }
+    }
     /// `nil` is `STANDARD`.
-    package var storageClass: String?
+    package var storageClass: String? {
+        get { self[.storageClass] }
+        set { self[.storageClass] = newValue }
+    }
     /// `x-amz-meta-…` without the prefix, names in lower case, in the order sent. At most 2 KiB in all (checked by the API).
     package var userMetadata: [MetadataField]
     /// In the order sent. The object's, not the bytes': they change without a new version.
     package var tags: [ResourceTag]
     /// Whom else the object's owner lets use it, as the front of S3 writes it. Empty: nobody. Like tags, it changes without a new version.
-    package var accessControlList = ""
+    package var accessControlList: String {
+        get { self[.accessControlList] ?? "" }
+        set { self[.accessControlList] = newValue.isEmpty ? nil : newValue }
+    }
+
+    /// What few objects have. Attributes are copied a dozen times for a request, and each stored text is retained every time.
+    private enum RareText: Int, CaseIterable {
+        case cacheControl, contentDisposition, contentEncoding, contentLanguage, expires, websiteRedirectLocation, storageClass
+        case accessControlList
+    }
+
+    /// By `RareText`. Empty if all are nil, so that equal attributes have equal arrays.
+    private var rareTexts: [String?] = []
+
+    private subscript(text: RareText) -> String? {
+        get { rareTexts.isEmpty ? nil : rareTexts[text.rawValue] }
+        @inline(__always) set { if newValue != nil || !rareTexts.isEmpty { set(text, to: newValue) } }
+    }
+
+    private mutating func set(_ text: RareText, to value: String?) {
+        if rareTexts.isEmpty { rareTexts = Array(repeating: nil, count: RareText.allCases.count) }
+        rareTexts[text.rawValue] = value
+        if value == nil, rareTexts.allSatisfy({ $0 == nil }) { rareTexts = [] }
+    }
 
     package init(
         contentType: String? = nil, cacheControl: String? = nil, contentDisposition: String? = nil,
@@ -90,6 +134,8 @@ package struct ObjectAttributes: Hashable, Sendable {
         tags: [ResourceTag] = []
     ) {
         self.contentType = contentType
+        self.userMetadata = userMetadata
+        self.tags = tags
         self.cacheControl = cacheControl
         self.contentDisposition = contentDisposition
         self.contentEncoding = contentEncoding
@@ -97,8 +143,6 @@ package struct ObjectAttributes: Hashable, Sendable {
         self.expires = expires
         self.websiteRedirectLocation = websiteRedirectLocation
         self.storageClass = storageClass
-        self.userMetadata = userMetadata
-        self.tags = tags
     }
 }
 

@@ -133,15 +133,16 @@ package struct ListBucketsPage: Hashable, Sendable {
 
 // MARK: - Objects
 
-package struct PutObject: Hashable, Sendable {
-    package var bucket: BucketReference
-    package var key: ObjectKey
-    package var body: ObjectBody
-    package var etag: ETag
-    package var checksum: ObjectChecksum?
-    package var attributes: ObjectAttributes
-    package var owner: Owner
-    package var conditions: WriteConditions
+/// A class, unlike the other requests: it is the frequent one, and to copy its fields from hand to hand took 3 % of a write.
+package final class PutObject: Sendable {
+    package let bucket: BucketReference
+    package let key: ObjectKey
+    package let body: ObjectBody
+    package let etag: ETag
+    package let checksum: ObjectChecksum?
+    package let attributes: ObjectAttributes
+    package let owner: Owner
+    package let conditions: WriteConditions
 
     package init(
         bucket: BucketReference, key: ObjectKey, body: ObjectBody, etag: ETag, checksum: ObjectChecksum? = nil,
@@ -155,6 +156,19 @@ package struct PutObject: Hashable, Sendable {
         self.attributes = attributes
         self.owner = owner
         self.conditions = conditions
+    }
+}
+
+extension PutObject: Hashable {
+    package static func == (left: PutObject, right: PutObject) -> Bool {
+        left.bucket == right.bucket && left.key == right.key && left.body == right.body && left.etag == right.etag
+            && left.checksum == right.checksum && left.attributes == right.attributes && left.owner == right.owner
+            && left.conditions == right.conditions
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(key)
+        hasher.combine(etag)
     }
 }
 

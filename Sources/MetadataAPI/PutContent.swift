@@ -51,11 +51,12 @@ extension MetadataService {
 
     /// What the PutObject of S3 with that head asks of the engine.
     func put(_ content: PutContent, _ request: S3Request) throws(S3Error) -> PutObject {
-        guard case .put(var put) = try s3.operations.answer(request) else {
+        guard case .put(let put) = try s3.operations.answer(request) else {
             preconditionFailure("a small body is put at once")
         }
-        (put.body, put.etag) = (content.body, content.etag)
-        return put
+        return PutObject(
+            bucket: put.bucket, key: put.key, body: content.body, etag: content.etag, checksum: put.checksum,
+            attributes: put.attributes, owner: put.owner, conditions: put.conditions)
     }
 }
 

@@ -4,7 +4,7 @@ package import KeyValueStore
 ///
 /// One is made for each commit and shared by all reads until the next, because a snapshot of the store costs more than a
 /// reference to one.
-package struct EngineView: Sendable {
+package final class EngineView: Sendable {
     package let snapshot: RocksDBSnapshot
     /// The last operation that it shows, and the digest of the state there.
     package let applied: AppliedRecord
@@ -21,7 +21,7 @@ package struct EngineView: Sendable {
 
     /// The state that the snapshot has.
     /// - Throws: what the store throws.
-    package init(reading snapshot: RocksDBSnapshot, applied: AppliedRecord) throws(MetadataReadError) {
+    package convenience init(reading snapshot: RocksDBSnapshot, applied: AppliedRecord) throws(MetadataReadError) {
         let reader = MetadataReader(snapshot, tier: .all)
         self.init(
             snapshot: snapshot, applied: applied, buckets: try BucketTable(reader), access: try AccessRecords(reader))

@@ -85,9 +85,20 @@ extension ListObjectsPage {
 }
 
 /// The texts of the entry read last: most entries of a page have the same, which then are shared and not built anew.
-struct ListedTexts {
-    var owner: Owner?
-    var storageClass: String?
+package struct ListedTexts {
+    package private(set) var owner = Owner(canonicalID: "", displayName: "")
+    package private(set) var storageClass: String?
+    private var lengths: (UInt16, UInt16, UInt16) = (0, 0, VersionRecord.Layout.absentLength)
+    private var bytes: [UInt8] = []
+
+    package init() {}
+
+    /// Takes the texts of the record whose front is `head`.
+    package mutating func read(_ head: VersionRecordHead, in record: RawSpan) throws(RecordDamage) {
+        if head.textLengths == lengths, record.extracting(head.textsRange).starts(with: bytes) { return }
+        (owner, storageClass) = (try head.owner(in: record), try head.storageClass(in: record))
+        (lengths, bytes) = (head.textLengths, record.copy(head.textsRange))
+    }
 }
 
 extension KeyValueCursor {
@@ -95,18 +106,11 @@ extension KeyValueCursor {
     func listed(
         _ head: VersionRecordHead, key: [UInt8], texts: inout ListedTexts
     ) throws(MetadataReadError) -> ListedObject {
-        let (owner, storageClass) = try decodeValue { bytes throws(RecordDamage) in
-            (
-                try head.owner(in: bytes, reusing: texts.owner),
-                try head.storageClass(in: bytes, reusing: texts.storageClass)
-            )
-        }
-        texts.owner = owner
-        if let storageClass { texts.storageClass = storageClass }
+        try decodeValue { bytes throws(RecordDamage) in try texts.read(head, in: bytes) }
         return ListedObject(
             key: ObjectKey(validated: key), etag: head.etag, size: head.size,
-            lastModifiedMilliseconds: head.modifiedMilliseconds, storageClass: storageClass,
-            owner: owner, checksumAlgorithm: head.checksumAlgorithm,
+            lastModifiedMilliseconds: head.modifiedMilliseconds, storageClass: texts.storageClass,
+            owner: texts.owner, checksumAlgorithm: head.checksumAlgorithm,
             checksumKind: head.checksumKind)
     }
 }

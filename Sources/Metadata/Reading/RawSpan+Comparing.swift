@@ -13,18 +13,6 @@ extension RawSpan {
         }
     }
 
-    /// Whether the bytes of the range, which lies within the span, are the text in UTF-8.
-    package func equals(_ text: String, in range: Range<Int>) -> Bool {
-        var text = text
-        return text.withUTF8 { text in
-            guard text.count == range.count, let right = text.baseAddress else { return text.count == range.count }
-            return unsafe extracting(range).withUnsafeBytes { left in
-                guard let left = left.baseAddress else { return true }
-                return unsafe memcmp(left, right, text.count) == 0
-            }
-        }
-    }
-
     package func containsZero(_ range: Range<Int>) -> Bool {
         unsafe extracting(range).withUnsafeBytes { bytes in
             guard let base = bytes.baseAddress else { return false }

@@ -71,19 +71,24 @@ package struct ChangeRecord: Hashable, Sendable {
         self.tags = tags
     }
 
+    /// From the layout version to the ETag.
+    private static let headByteCount = 45
+
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(
             64 + bucket.utf8.count + key.count + cause.actor.utf8.count + (tags.isEmpty ? 0 : tags.encodedByteCount))
-        bytes.append(Self.layoutVersion)
-        bytes.append(kind.rawValue)
-        bytes.append(cause.means.rawValue)
-        bytes.appendLittleEndian(timestamp)
-        bytes.appendLittleEndian(precedingByteCount)
-        bytes.appendLittleEndian(size)
-        bytes.appendLittleEndian(etag.high)
-        bytes.appendLittleEndian(etag.low)
-        bytes.appendLittleEndian(etag.partCount)
+        bytes.append(addingCapacity: Self.headByteCount) { bytes in
+            bytes.append(Self.layoutVersion)
+            bytes.append(kind.rawValue)
+            bytes.append(cause.means.rawValue)
+            bytes.appendLittleEndian(timestamp)
+            bytes.appendLittleEndian(precedingByteCount)
+            bytes.appendLittleEndian(size)
+            bytes.appendLittleEndian(etag.high)
+            bytes.appendLittleEndian(etag.low)
+            bytes.appendLittleEndian(etag.partCount)
+        }
         switch versionID {
         case nil: bytes.append(0)
         case .null?: bytes.append(1)

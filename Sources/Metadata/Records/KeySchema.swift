@@ -139,10 +139,11 @@ package enum KeySchema {
     package static let pastChanges = [UInt8](repeating: 0xFF, count: bucketIDByteCount + positionByteCount + 1)
 
     package static func change(_ position: CommitPosition) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + positionByteCount)
-        key.append(copying: firstChange.span)
-        append(position, to: &key)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + positionByteCount) { key in
+            key.append(copying: firstChange.span)
+            key.appendBigEndian(position.index)
+            key.appendBigEndian(position.offset)
+        }
     }
 
     // MARK: buckets

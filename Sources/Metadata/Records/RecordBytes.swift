@@ -129,15 +129,17 @@ extension String {
 
 /// Appending to a record, key or message under construction. For few bytes `append(contentsOf:)` takes two to five times as long.
 extension [UInt8] {
+    /// What `write` appends. To write more than there is room for traps. `init(capacity:initializingWith:)` allocates by generic code.
+    @inlinable @inline(__always)
+    package init(byteCountMax: Int, write: (inout OutputSpan<UInt8>) -> Void) {
+        self = []
+        reserveCapacity(byteCountMax)
+        append(addingCapacity: byteCountMax, initializingWith: write)
+    }
+
     @inlinable @inline(__always)
     package mutating func appendLittleEndian<Value: FixedWidthInteger>(_ value: Value) {
-        append(addingCapacity: MemoryLayout<Value>.size) { bytes in
-            var rest = value
-            for _ in 0..<MemoryLayout<Value>.size {
-                bytes.append(UInt8(truncatingIfNeeded: rest))
-                rest >>= 8
-            }
-        }
+        append(addingCapacity: MemoryLayout<Value>.size) { $0.appendLittleEndian(value) }
     }
 
     @inlinable @inline(__always)
@@ -145,9 +147,7 @@ extension [UInt8] {
 
     @inlinable @inline(__always)
     package mutating func append(copying source: Span<UInt8>) {
-        append(addingCapacity: source.count) { bytes in
-            for index in source.indices { bytes.append(source[index]) }
-        }
+        append(addingCapacity: source.count) { $0.append(copying: source) }
     }
 
     @inlinable @inline(__always)
@@ -159,5 +159,32 @@ extension [UInt8] {
         precondition(text.count <= Int(UInt16.max), "a text is longer than its length field can say")
         appendLittleEndian(UInt16(text.count))
         append(copying: text)
+    }
+}
+
+/// The same into room that was made for several fields at once, which costs a tenth for each. To write more than there is room for traps.
+extension OutputSpan<UInt8> {
+    @inlinable @inline(__always)
+    package mutating func appendLittleEndian(_ value: some FixedWidthInteger) {
+        unsafe withUnsafeBytes(of: value.littleEndian) { unsafe append(bytes: $0) }
+    }
+
+    @inlinable @inline(__always)
+    package mutating func appendBigEndian(_ value: some FixedWidthInteger) { appendLittleEndian(value.byteSwapped) }
+
+    @inlinable @inline(__always)
+    package mutating func append(copying source: Span<UInt8>) { unsafe source.withUnsafeBytes { unsafe append(bytes: $0) } }
+
+    @inlinable @inline(__always)
+    package mutating func append(copying text: String) { append(copying: text.utf8.span) }
+
+    /// The room is checked, in release builds too, and neither pointer outlives the call.
+    @inlinable @inline(__always)
+    mutating func append(bytes: UnsafeRawBufferPointer) {
+        precondition(bytes.count <= freeCapacity, "a field is longer than its room")
+        unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
+            unsafe UnsafeMutableRawBufferPointer(buffer.extracting(initializedCount...)).copyMemory(from: bytes)
+            initializedCount += bytes.count
+        }
     }
 }

@@ -63,11 +63,11 @@ package struct VersionRecordHead: Hashable, Sendable {
     // MARK: Reading what is not of fixed width
     // Precondition of all: the same bytes that the head was decoded from.
 
-    /// - Parameter last: an owner read before: given back when it is the same one, which saves building its texts for each key of a page.
-    package func owner(in bytes: RawSpan, reusing last: Owner? = nil) throws(RecordDamage) -> Owner {
-        if let last, bytes.equals(last.canonicalID, in: ownerIDRange), bytes.equals(last.displayName, in: ownerNameRange) {
-            return last
-        }
+    /// Of owner and storage class. Records that agree in their lengths and in these bytes have the same.
+    var textsRange: Range<Int> { ownerIDRange.lowerBound..<storageClassRange.upperBound }
+    var textLengths: (UInt16, UInt16, UInt16) { (ownerIDLength, ownerNameLength, storageClassLength) }
+
+    package func owner(in bytes: RawSpan) throws(RecordDamage) -> Owner {
         guard let id = bytes.string(ownerIDRange), let name = bytes.string(ownerNameRange) else {
             throw RecordDamage("VersionRecord", "a text is not UTF-8")
         }
@@ -75,10 +75,8 @@ package struct VersionRecordHead: Hashable, Sendable {
     }
 
     /// `nil` is `STANDARD`.
-    /// - Parameter last: as for `owner`.
-    package func storageClass(in bytes: RawSpan, reusing last: String? = nil) throws(RecordDamage) -> String? {
+    package func storageClass(in bytes: RawSpan) throws(RecordDamage) -> String? {
         guard storageClassLength != VersionRecord.Layout.absentLength else { return nil }
-        if let last, bytes.equals(last, in: storageClassRange) { return last }
         guard let text = bytes.string(storageClassRange) else { throw RecordDamage("VersionRecord", "a text is not UTF-8") }
         return text
     }

@@ -28,7 +28,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
     mutating func put(
         _ value: [UInt8], for key: [UInt8], in family: ColumnFamily, replacing old: StateDigest?
     ) -> StateDigest {
-        precondition(family != KeySchema.inline, "inline bytes count by the hash in their record")
+        precondition(family.index != KeySchema.inline.index, "inline bytes count by the hash in their record")
         writeCount += 1
         let new = RecordHash.contribution(family, key, value)
         if let old { digest.subtract(old) }
@@ -38,7 +38,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
     }
 
     mutating func delete(_ key: [UInt8], in family: ColumnFamily, removing old: StateDigest) {
-        precondition(family != KeySchema.inline, "inline bytes count by the hash in their record")
+        precondition(family.index != KeySchema.inline.index, "inline bytes count by the hash in their record")
         writeCount += 1
         digest.subtract(old)
         transaction.delete(key, in: family)

@@ -225,7 +225,12 @@ package struct Replica: Sendable {
             proposals.tellProgress(&local)
             snapshots.pumpTransfers(&local)
         }
-        defer { local.effects.removeAll(keepingCapacity: true) }
+        if local.effects.isEmpty { return [] }
+        defer {
+            // Not the capacity of the largest turn: that would be allocated for each later one.
+            local.effects = []
+            local.effects.reserveCapacity(4)
+        }
         return local.effects
     }
 

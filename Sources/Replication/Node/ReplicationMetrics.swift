@@ -3,7 +3,7 @@ import Raft
 import RaftStorage
 
 /// Replication's figures for operators, under `rustfs_metadata_…`.
-package struct ReplicationMetrics: Sendable {
+package final class ReplicationMetrics: Sendable {
     private let appliedIndex = Gauge(label: "rustfs_metadata_applied_index")
     private let applyBatchSize = Recorder(label: "rustfs_metadata_apply_batch_size")
     private let term = Gauge(label: "rustfs_metadata_raft_term")

@@ -182,7 +182,7 @@ extension ObjectKey {
 }
 
 extension PutObject {
-    init(
+    convenience init(
         _ key: String, in bucket: String, _ content: StoredContent, _ attributes: ObjectAttributes,
         _ condition: WriteCondition?,
         owner: Owner

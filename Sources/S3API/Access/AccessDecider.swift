@@ -8,7 +8,7 @@ import Synchronization
 /// The operation checks that the state in which it takes effect has the same documents (`BucketReference.documents`), so that a node that is
 /// behind admits nobody by an old policy. A refusal is confirmed against a linearizable state before it is given, so that a new policy holds
 /// on every node at once, too.
-package struct AccessDecider<Engine: MetadataEngine>: Sendable {
+package final class AccessDecider<Engine: MetadataEngine>: Sendable {
     let engine: Engine
     package let credentials: S3CredentialStore
     private let documents = DocumentCache()

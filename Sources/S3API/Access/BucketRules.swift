@@ -83,7 +83,8 @@ extension BucketRules {
     ) -> Admission {
         let action = needed.action
         let principal = request.identity.principal
-        let bucketAccount = ownerAccount ?? AccountID(of: owner).text
+        let isOwn = request.identity.owner.canonicalID == owner.canonicalID
+        let bucketAccount = ownerAccount ?? (isOwn ? principal.account : nil) ?? AccountID(of: owner).text
         var policies = request.identity.recorded?.caller.policies ?? Policies()
         if isPublic, publicAccessBlock.contains(.restrictPublicBuckets), principal.account != bucketAccount { return .refused }
         policies.resource = policy

@@ -100,11 +100,11 @@ package struct BodyDigester: Sendable {
         guard byteCount >= plan.byteCountMin else {
             throw .entityTooSmall(proposed: byteCount, byteCountMin: plan.byteCountMin)
         }
-        let sha256 = sha256.map { Array($0.finalize()) }
+        let sha256 = sha256.map { unsafe $0.finalize().withUnsafeBytes { unsafe Array($0) } }
         if case .sha256(let expected) = plan.payload, let sha256, sha256 != expected {
             throw .contentHashMismatch(expected: expected, computed: sha256)
         }
-        let md5 = md5.map { Array($0.finalize()) } ?? []
+        let md5 = md5.map { unsafe $0.finalize().withUnsafeBytes { unsafe Array($0) } } ?? []
         if let expected = plan.contentMD5, md5 != expected {
             throw .contentMD5Mismatch(expected: expected, computed: md5)
         }

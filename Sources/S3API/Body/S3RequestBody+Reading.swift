@@ -38,7 +38,8 @@ extension S3RequestBody {
     private static func verify(_ bytes: ByteBuffer, plan: BodyPlan) -> Result<S3RequestBody, S3Error> {
         Result { () throws(S3Error) in
             // The body that most requests have: none. Its hash is known.
-            if bytes.readableBytes == 0, plan.payload == .sha256(StringToSign.emptyHashBytes),
+            if bytes.readableBytes == 0, plan.payload == .unsigned || plan.payload == .sha256(StringToSign.emptyHashBytes),
+                plan.byteCountMin == 0,
                 !plan.needsMD5, plan.contentMD5 == nil, plan.checksum == nil, plan.declaredByteCount ?? 0 == 0
             {
                 return .collected(bytes, S3BodyDigests(md5: [], checksum: nil))

@@ -20,12 +20,13 @@ package enum BucketName {
 
     /// Nil: the name is valid.
     package static func fault(of name: String) -> Fault? {
-        let bytes = Array(name.utf8)
+        let bytes = name.utf8.span
         guard (3...63).contains(bytes.count) else { return .length }
         guard isAlphanumeric(bytes[0]), isAlphanumeric(bytes[bytes.count - 1]) else {
-            return bytes.allSatisfy(isAllowed) ? .end : .character
+            return name.utf8.allSatisfy(isAllowed) ? .end : .character
         }
-        for (position, byte) in bytes.enumerated() {
+        for position in bytes.indices {
+            let byte = bytes[position]
             switch byte {
             case UInt8(ascii: "-"): continue
             case UInt8(ascii: "."):
@@ -36,9 +37,7 @@ package enum BucketName {
             }
         }
         if isIPv4Address(name) { return .address }
-        let isReserved =
-            reservedPrefixes.contains(where: { bytes.starts(with: $0.utf8) })
-            || reservedSuffixes.contains(where: { bytes.suffix($0.utf8.count).elementsEqual($0.utf8) })
+        let isReserved = reservedPrefixes.contains { name.hasPrefix($0) } || reservedSuffixes.contains { name.hasSuffix($0) }
         return isReserved ? .reserved : nil
     }
 

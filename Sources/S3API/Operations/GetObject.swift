@@ -20,7 +20,8 @@ extension S3Operations {
         _ answer: @escaping @Sendable (S3Request, ObjectRead) throws(S3Error) -> S3Answer
     ) throws(S3Error) -> S3Answer {
         if let moment = request.moment, !request.query.contains("versionId") {
-            return .later { () async throws(S3Error) in try await perform(try await findingVersion(request, at: moment)) }
+            return .later { [self] () async throws(S3Error) in try await perform(try await findingVersion(request, at: moment))
+            }
         }
         let mustWait = try request.answering { () throws(MetadataError) in try engine.mustWait(toRead: request.read) }
         if mustWait { return .afterWaiting { request throws(S3Error) in try answer(request, read) } }
@@ -35,7 +36,7 @@ extension S3Operations {
             try atHand.info.requireBytes()
             return .now(try read.response(to: atHand.info, atHand.bytes))
         }
-        return .later { () async throws(S3Error) in
+        return .later { [self] () async throws(S3Error) in
             try await retryingLookup(request) { request throws(S3Error) in
                 let found = try await request.answering { () async throws(MetadataError) in
                     try await engine.getObjectReader(read.target(for: request))
@@ -54,7 +55,7 @@ extension S3Operations {
             try access.check(atHand, for: request)
             return .now(try read.response(to: atHand, nil))
         }
-        return .later { () async throws(S3Error) in try read.response(to: try await objectInfo(request), nil) }
+        return .later { [self] () async throws(S3Error) in try read.response(to: try await objectInfo(request), nil) }
     }
 
     /// The version that the request names, if the caller may do with it what the request is for.

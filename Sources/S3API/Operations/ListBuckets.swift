@@ -30,7 +30,7 @@ extension S3Operations {
                 document.open("Bucket")
                 document.element("Name", bucket.name)
                 document.element("CreationDate", milliseconds: bucket.createdMilliseconds)
-                document.element("BucketRegion", region)
+                document.element("BucketRegion", self.region)
                 document.close("Bucket")
             }
             document.close("Buckets")

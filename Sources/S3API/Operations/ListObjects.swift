@@ -25,7 +25,7 @@ extension S3Operations {
                 document.element("NextMarker", key: next, encodesURL: encodesURL)
             }
             document.limits(parameters, isTruncated: page.nextStartAfter != nil)
-            for object in page.objects { document.contents(object, encodesURL: encodesURL, showsOwner: true) }
+            document.contents(page.objects, encodesURL: encodesURL, showsOwner: true)
             document.commonPrefixes(page.commonPrefixes, encodesURL: encodesURL)
         }
     }
@@ -58,7 +58,7 @@ extension S3Operations {
             }
             document.element("KeyCount", page.objects.count + page.commonPrefixes.count)
             document.limits(parameters, isTruncated: page.nextStartAfter != nil)
-            for object in page.objects { document.contents(object, encodesURL: encodesURL, showsOwner: showsOwner) }
+            document.contents(page.objects, encodesURL: encodesURL, showsOwner: showsOwner)
             document.commonPrefixes(page.commonPrefixes, encodesURL: encodesURL)
         }
     }
@@ -83,39 +83,61 @@ extension XMLWriter {
         element("IsTruncated", isTruncated)
     }
 
-    /// A key of ListObjects.
-    mutating func contents(_ object: ListedObject, encodesURL: Bool, showsOwner: Bool) {
+    /// The keys of ListObjects. Each write to the buffer costs as much as fifty bytes of it, so that a key has few.
+    fileprivate mutating func contents(_ objects: [ListedObject], encodesURL: Bool, showsOwner: Bool) {
+        guard !objects.isEmpty else { return }
         raw("<Contents><Key>")
-        if encodesURL { urlEncoded(object.key.bytes) } else { text(object.key.bytes) }
-        // This runs 1,000 times a page.
-        piece(byteCountMax: 128) { text in
-            text.append("</Key><LastModified>")
-            ISODate.write(milliseconds: object.lastModifiedMilliseconds, to: &text)
-            text.append("</LastModified><ETag>&quot;")
-            object.etag.writeUnquoted(to: &text)
-            text.append("&quot;</ETag>")
+        for (index, object) in objects.enumerated() {
+            if encodesURL { urlEncoded(object.key.bytes) } else { text(object.key.bytes) }
+            let isPlain = !showsOwner && object.storageClass == nil
+            let end: StaticString = index == objects.count - 1 ? "</Contents>" : "</Contents><Contents><Key>"
+            piece(byteCountMax: 384) { text in
+                text.append("</Key><LastModified>")
+                ISODate.write(milliseconds: object.lastModifiedMilliseconds, to: &text)
+                text.append("</LastModified><ETag>&quot;")
+                object.etag.writeUnquoted(to: &text)
+                text.append("&quot;</ETag>")
+                text.append(object.checksumAlgorithm, object.checksumKind)
+                text.append("<Size>")
+                text.append(object.size)
+                text.append("</Size>")
+                guard isPlain else { return }
+                text.append(Self.standardClass)
+                text.append(end)
+            }
+            if isPlain { continue }
+            if showsOwner { owner(object.owner) }
+            storageClass(object.storageClass)
+            raw(end)
         }
-        checksum(object.checksumAlgorithm, object.checksumKind)
-        piece(byteCountMax: 64) { text in
-            text.append("<Size>")
-            text.append(object.size)
-            text.append("</Size>")
-        }
-        if showsOwner { owner(object.owner) }
-        storageClass(object.storageClass)
-        raw("</Contents>")
     }
 
+    private static var standardClass: StaticString { "<StorageClass>STANDARD</StorageClass>" }
+
     mutating func checksum(_ algorithm: ChecksumAlgorithm?, _ kind: ObjectChecksum.Kind?) {
-        if let algorithm { element("ChecksumAlgorithm", algorithm.name) }
-        if let kind { element("ChecksumType", kind.name) }
+        piece(byteCountMax: 128) { $0.append(algorithm, kind) }
     }
 
     mutating func storageClass(_ storageClass: String?) {
         if let storageClass {
             element("StorageClass", storageClass)
         } else {
-            raw("<StorageClass>STANDARD</StorageClass>")
+            raw(Self.standardClass)
+        }
+    }
+}
+
+extension OutputSpan<UInt8> {
+    fileprivate mutating func append(_ algorithm: ChecksumAlgorithm?, _ kind: ObjectChecksum.Kind?) {
+        if let algorithm {
+            append("<ChecksumAlgorithm>")
+            append(copying: algorithm.name)
+            append("</ChecksumAlgorithm>")
+        }
+        if let kind {
+            append("<ChecksumType>")
+            append(copying: kind.name)
+            append("</ChecksumType>")
         }
     }
 }

@@ -4,7 +4,7 @@ import NIOCore
 package import NIOHTTP1
 
 /// What GetObject and HeadObject were asked for, and the decision on it once the version is known. No I/O.
-package struct ObjectRead: Sendable {
+package final class ObjectRead: Sendable {
     private let target: GetObject
     private let headers: HTTPHeaders
     private let query: S3Query
@@ -36,7 +36,7 @@ package struct ObjectRead: Sendable {
     /// - Throws: `PreconditionFailed`, `InvalidRange`, `InvalidPartNumber`, `InvalidArgument` (a `response-*` value).
     package func plan(_ info: ObjectInfo) throws(S3Error) -> Plan {
         // Most reads have none.
-        let conditions = headers.isEmpty ? ReadConditions() : ReadConditions(headers)
+        let conditions = headers.contains { ASCIICase.hasPrefix($0.name, "if-") } ? ReadConditions(headers) : ReadConditions()
         switch conditions.evaluate(etag: info.etag, lastModifiedMilliseconds: info.lastModifiedMilliseconds) {
         case .proceed: break
         case .failed(let condition): throw .preconditionFailed(condition)

@@ -10,7 +10,7 @@ extension S3Operations {
         if case .collected(let bytes, let digests) = request.body, bytes.readableBytes <= ObjectBody.inlineByteCountMax {
             return .put(put.request(with: ReceivedContent(body: .inline(bytes), digests: digests)))
         }
-        return .later { () async throws(S3Error) in HTTPResponse(try await storeObject(request, in: put.bucket)) }
+        return .later { [self] () async throws(S3Error) in HTTPResponse(try await storeObject(request, in: put.bucket)) }
     }
 
     /// Takes in the body of a PutObject, and makes the object.
@@ -37,7 +37,7 @@ extension HTTPResponse {
 }
 
 /// What the head of a PutObject says.
-struct PutDescription {
+final class PutDescription: Sendable {
     let bucket: BucketReference
     private let key: ObjectKey
     private let attributes: ObjectAttributes

@@ -5,7 +5,7 @@ package import Metadata
 ///
 /// A method gets a request whose signature and framing have been verified, and answers what S3 answers. It runs on the
 /// connection's event loop; what is long or blocking goes to `hashing` or to the engine.
-package struct S3Operations<Engine: MetadataEngine>: Sendable {
+package final class S3Operations<Engine: MetadataEngine>: Sendable {
     package let engine: Engine
     /// The region that the service signs for and reports (`us-east-1` by default).
     package let region: String
@@ -119,7 +119,7 @@ package enum S3Answer: Sendable {
     /// The response is at hand.
     case now(HTTPResponse)
     /// The response is what `HTTPResponse.init(_: PutObjectResult)` makes of this write. Its body is inline.
-    indirect case put(PutObject)
+    case put(PutObject)
     /// The state that the request asks for is not known to be here. When it is, the closure answers the request, whose `read` says so.
     case afterWaiting(@Sendable (S3Request) throws(S3Error) -> S3Answer)
     /// A task makes the response.

@@ -9,7 +9,10 @@ package enum S3HeaderPolicy {
     /// The headers without those that mean nothing once a request is authenticated: of most requests one or two are left. Each later look
     /// at a header is a walk over all of them.
     static func unspent(_ headers: HTTPHeaders) -> HTTPHeaders {
-        HTTPHeaders(headers.filter { !isSpent($0.name) })
+        var unspent: [(String, String)] = []
+        unspent.reserveCapacity(headers.count)
+        for (name, value) in headers where !isSpent(name) { unspent.append((name, value)) }
+        return HTTPHeaders(unspent)
     }
 
     private static func isSpent(_ name: String) -> Bool {

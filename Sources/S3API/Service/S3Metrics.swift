@@ -17,13 +17,8 @@ final class S3Metrics: Sendable {
         var error: String?
     }
 
-    private struct State {
-        var requests: [Outcome: Counter] = [:]
-        var durations: [String: Metrics.Timer] = [:]
-    }
-
     private let factory: any MetricsFactory
-    private let state = Mutex(State())
+    private let handlers = Mutex<[Outcome: (Counter, Metrics.Timer)]>([:])
 
     init(factory: any MetricsFactory) { self.factory = factory }
 
@@ -36,28 +31,23 @@ final class S3Metrics: Sendable {
     ///   - begin: when the request was there, but for what of its body is streamed.
     func record(_ operation: String?, status: HTTPResponseStatus, error: String?, since begin: ContinuousClock.Instant) {
         let outcome = Outcome(operation: operation ?? "Unknown", status: status.code, error: error)
-        let (counter, timer) = state.withLock { state in
-            (
-                state.requests[outcome] ?? makeCounter(outcome, &state),
-                state.durations[outcome.operation] ?? makeTimer(outcome, &state)
-            )
+        let (counter, timer) = handlers.withLock { handlers in
+            if let known = handlers[outcome] { return known }
+            let made = makeHandlers(outcome)
+            handlers[outcome] = made
+            return made
         }
         counter.increment()
         timer.record(duration: ContinuousClock.now - begin)
     }
 
-    private func makeCounter(_ outcome: Outcome, _ state: inout State) -> Counter {
+    private func makeHandlers(_ outcome: Outcome) -> (Counter, Metrics.Timer) {
         var dimensions = [("operation", outcome.operation), ("code", "\(outcome.status)")]
         if let error = outcome.error { dimensions.append(("error", error)) }
-        let counter = Counter(label: Self.requests, dimensions: dimensions, factory: factory)
-        state.requests[outcome] = counter
-        return counter
-    }
-
-    private func makeTimer(_ outcome: Outcome, _ state: inout State) -> Metrics.Timer {
-        let timer = Metrics.Timer(label: Self.duration, dimensions: [("operation", outcome.operation)], factory: factory)
-        state.durations[outcome.operation] = timer
-        return timer
+        return (
+            Counter(label: Self.requests, dimensions: dimensions, factory: factory),
+            Metrics.Timer(label: Self.duration, dimensions: [("operation", outcome.operation)], factory: factory)
+        )
     }
 }
 

@@ -135,54 +135,58 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         }
         admitted.request.admit(decided)
         admitted.request.body = verified
-        return reply(to: admitted.request, call) { request throws(S3Error) in try operations.answer(request) }
+        let exchange = S3Exchange(admitted.request, call)
+        return reply(in: exchange) { () throws(S3Error) in try operations.answer(exchange.request) }
     }
 
     /// The largest is that of CompleteMultipartUpload. Each operation has its own bound besides.
     private static var documentByteCountMax: Int { 3 << 20 }
 
-    private func reply(
-        to request: S3Request, _ call: S3Call, _ answer: (S3Request) throws(S3Error) -> S3Answer
-    ) -> HTTPReply {
+    private func reply(in exchange: S3Exchange, _ answer: () throws(S3Error) -> S3Answer) -> HTTPReply {
         let answered: S3Answer
-        do throws(S3Error) { answered = try answer(request) } catch { return reply(.failure(error), to: request, call) }
+        do throws(S3Error) { answered = try answer() } catch { return reply(error, in: exchange) }
         switch answered {
-        case .now(let response): return reply(.success(response), to: request, call)
+        case .now(let answer): return .now(response(.success(answer), exchange.call))
         case .put(let put):
             return .promised { [self] promise in
-                engine.putObject(put, consistency: request.write) { result in
+                engine.putObject(put, consistency: exchange.request.write) { result in
                     promise.complete { [self] in
-                        reply(result.map(HTTPResponse.init).mapError { S3Error($0, for: request) }, to: request, call)
+                        switch result {
+                        case .success(let result): .now(response(.success(HTTPResponse(result)), exchange.call))
+                        case .failure(let error): reply(S3Error(error, for: exchange.request), in: exchange)
+                        }
                     }
                 }
             }
         case .afterWaiting(let answer):
-            return .promised(holding: request.heldByteCount) { [self] promise in
-                engine.awaitRead(request.read) { result in
+            return .promised(holding: exchange.request.heldByteCount) { [self] promise in
+                engine.awaitRead(exchange.request.read) { result in
                     promise.complete { [self] in
-                        var request = request
-                        do throws(S3Error) {
-                            request.read = try request.answering { () throws(MetadataError) in try result.get() }
-                        } catch { return .now(response(.failure(error), call)) }
-                        return reply(to: request, call, answer)
+                        reply(in: exchange) { () throws(S3Error) in
+                            var request = exchange.request
+                            request.read = try exchange.request.answering { () throws(MetadataError) in try result.get() }
+                            return try answer(request)
+                        }
                     }
                 }
             }
         case .later(let produce):
-            return .later(holding: request.heldByteCount) { [self] in
-                await response(call) { () async throws(S3Error) in
-                    do throws(S3Error) { return try await produce() } catch { return try await retry(request, after: error) }
+            return .later(holding: exchange.request.heldByteCount) { [self] in
+                await response(exchange.call) { () async throws(S3Error) in
+                    do throws(S3Error) { return try await produce() } catch {
+                        return try await retry(exchange.request, after: error)
+                    }
                 }
             }
         }
     }
 
-    private func reply(_ answered: Result<HTTPResponse, S3Error>, to request: S3Request, _ call: S3Call) -> HTTPReply {
-        guard case .failure(.accessChanged) = answered else {
-            return .now(response(answered.mapError { operations.access.hidingMissingKeys($0, from: request) }, call))
+    private func reply(_ error: S3Error, in exchange: S3Exchange) -> HTTPReply {
+        guard error == .accessChanged else {
+            return .now(response(.failure(operations.access.hidingMissingKeys(error, from: exchange.request)), exchange.call))
         }
-        return .later(holding: request.heldByteCount) { [self] in
-            await response(call) { () async throws(S3Error) in try await retry(request, after: .accessChanged) }
+        return .later(holding: exchange.request.heldByteCount) { [self] in
+            await response(exchange.call) { () async throws(S3Error) in try await retry(exchange.request, after: error) }
         }
     }
 
@@ -214,14 +218,14 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     }
 
     /// The last step of every request of S3: it is counted here.
-    private func response(_ answered: Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
+    private func response(_ answered: consuming Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
         var response = self.response(to: call, answered)
-        response.headers.add(contentsOf: call.crossOriginHeaders)
+        if !call.crossOriginHeaders.isEmpty { response.headers.add(contentsOf: call.crossOriginHeaders) }
         return response
     }
 
-    private func response(to call: S3Call, _ answered: Result<HTTPResponse, S3Error>) -> HTTPResponse {
-        switch answered {
+    private func response(to call: S3Call, _ answered: consuming Result<HTTPResponse, S3Error>) -> HTTPResponse {
+        switch consume answered {
         case .success(var response):
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(call.operation?.metricsName, status: response.status, error: nil, since: call.begin)
@@ -272,13 +276,15 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
 
     /// The HTTP server adds `Date`.
     private func addCommonHeaders(_ response: inout HTTPResponse, requestID: String) {
-        response.headers.add(name: "x-amz-request-id", value: requestID)
-        response.headers.add(name: "x-amz-id-2", value: configuration.hostID)
-        response.headers.replaceOrAdd(name: "Server", value: "rustfs-metadata")
+        // All at once: `add(name:value:)` checks each name, character by character.
+        var common: [(String, String)] = []
+        common.reserveCapacity(4)
+        common.append(("x-amz-request-id", requestID))
+        common.append(("x-amz-id-2", configuration.hostID))
+        common.append(("Server", "rustfs-metadata"))
         // At least the state that was read or written: a client that asks for that much elsewhere sees it there.
-        if let index = engine.appliedIndex {
-            response.headers.add(name: S3Consistency.appliedIndexHeader, value: String(index))
-        }
+        if let index = engine.appliedIndex { common.append((S3Consistency.appliedIndexHeader, String(index))) }
+        response.headers.add(contentsOf: HTTPHeaders(common))
     }
 }
 
@@ -328,4 +334,15 @@ private struct S3Call: Sendable {
     var isNewest = false
     /// What a browser is told of its page's right to see the answer.
     var crossOriginHeaders = HTTPHeaders()
+}
+
+/// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.
+private final class S3Exchange: Sendable {
+    let request: S3Request
+    let call: S3Call
+
+    init(_ request: consuming S3Request, _ call: S3Call) {
+        self.request = request
+        self.call = call
+    }
 }

@@ -1,3 +1,5 @@
+import Metadata
+
 /// Hexadecimal digits and bytes.
 package enum Hexadecimal {
     /// The digits of a byte, high and low.
@@ -46,12 +48,12 @@ package enum Hexadecimal {
     /// The bytes that an even number of digits stand for; `nil` for anything else.
     package static func decode(_ text: Span<UInt8>) -> [UInt8]? {
         guard text.count.isMultiple(of: 2) else { return nil }
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(text.count / 2)
-        for position in stride(from: 0, to: text.count, by: 2) {
-            guard let high = value(of: text[position]), let low = value(of: text[position + 1]) else { return nil }
-            bytes.append(high << 4 | low)
+        let bytes = [UInt8](byteCountMax: text.count / 2) { bytes in
+            for index in 0..<text.count / 2 {
+                guard let high = value(of: text[2 * index]), let low = value(of: text[2 * index + 1]) else { return }
+                bytes.append(high << 4 | low)
+            }
         }
-        return bytes
+        return bytes.count == text.count / 2 ? bytes : nil
     }
 }

@@ -67,7 +67,7 @@ package struct VerifiedSignature: Sendable {
 
 /// Verifies Signature Version 4, in the `Authorization` header or a presigned URL
 /// (S3 API reference, "Authenticating Requests (AWS Signature Version 4)"), and Version 2, where it is accepted.
-package struct SignatureVerifier: Sendable {
+package final class SignatureVerifier: Sendable {
     let region: String
     let credentials: S3CredentialStore
     let limits: S3Limits

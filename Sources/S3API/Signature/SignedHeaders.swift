@@ -74,11 +74,16 @@ package struct SignedHeaders: Sendable {
 
 /// Comparison of header names and the like: ASCII letters without regard to case.
 package enum ASCIICase {
+    @inline(__always)
     package static func equal(_ left: String, _ right: String) -> Bool {
         // Most pairs differ in length, which a string knows.
-        guard left.utf8.count == right.utf8.count else { return false }
+        left.utf8.count == right.utf8.count && equalLetters(left, right)
+    }
+
+    private static func equalLetters(_ left: String, _ right: String) -> Bool {
         let (left, right) = (left.utf8.span, right.utf8.span)
-        for position in left.indices where lower(left[position]) != lower(right[position]) { return false }
+        for position in left.indices where left[position] != right[position] && lower(left[position]) != lower(right[position])
+        { return false }
         return true
     }
 

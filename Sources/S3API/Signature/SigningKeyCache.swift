@@ -31,7 +31,13 @@ package struct SigningKey: Sendable {
 
     /// Compares in a time that does not depend on where the two differ.
     package func isValid(signature: [UInt8], for stringToSign: [UInt8]) -> Bool {
-        sign(stringToSign) == signature
+        // The library compares through generic collections, which takes as long as the hashes. The lengths are checked first.
+        unsafe sign(stringToSign).withUnsafeBytes { expected in
+            guard expected.count == signature.count else { return false }
+            var difference: UInt8 = 0
+            for index in signature.indices { difference |= unsafe expected[index] ^ signature[index] }
+            return difference == 0
+        }
     }
 }
 

@@ -1,4 +1,6 @@
+import Checksum
 import Crypto
+import HTTPServer
 import Metadata
 import NIOHTTP1
 import Synchronization
@@ -41,20 +43,21 @@ final class SigningProfile: Sendable {
         Substring(authorization.utf8.dropLast(signatureDigitCount))
     }
 
-    /// The values of the signed headers, in the order of their names. Nil if one is missing, repeated, or has to be normalized first, and
+    /// The values of the signed headers, in the order of their names. Nil if one is missing, empty, repeated, or has to be normalized first, and
     /// if a header is not signed that must be.
     private func signedValues(_ headers: HTTPHeaders) -> [String]? {
-        var values: [String?] = Array(repeating: nil, count: names.count)
+        var values = Array(repeating: "", count: names.count)
+        var foundCount = 0
         for (name, value) in headers {
             guard let place = names.firstIndex(where: { ASCIICase.equal($0, name) }) else {
                 if SignedHeaders.mustCover(name) { return nil }
                 continue
             }
-            guard values[place] == nil, SignedHeaders.isCanonical(value) else { return nil }
+            guard values[place].isEmpty, !value.isEmpty, SignedHeaders.isCanonical(value) else { return nil }
             values[place] = value
+            foundCount += 1
         }
-        let found = values.compactMap(\.self)
-        return found.count == names.count ? found : nil
+        return foundCount == names.count ? values : nil
     }
 
     /// Whether the headers are signed, in the simplest of all cases: each signed header is there once and in
@@ -66,31 +69,36 @@ final class SigningProfile: Sendable {
             let code = Hexadecimal.decode(
                 fields.authorization.utf8.span.extracting(last: Self.signatureDigitCount))
         else { return false }
-        var text: [UInt8] = []
-        text.reserveCapacity(1024)
-        text.append(copying: method)
-        text.append(UInt8(ascii: "\n"))
-        text.append(contentsOf: path)
-        text.append(UInt8(ascii: "\n"))
-        text.append(UInt8(ascii: "\n"))
-        for (name, value) in zip(names, values) {
-            text.append(copying: name)
-            text.append(UInt8(ascii: ":"))
-            text.append(copying: value)
-            text.append(UInt8(ascii: "\n"))
+        // Each name is there twice, with a separator; each value has a line's end.
+        let headersByteCount = values.reduce(2 * namesLine.utf8.count) { $0 + $1.utf8.count + 1 }
+        let byteCount = method.utf8.count + path.count + headersByteCount + fields.contentHash.utf8.count + 4
+        let canonicalRequest = [UInt8](byteCountMax: byteCount) { text in
+            text.append(copying: method)
+            text.append("\n")
+            text.append(copying: path.span)
+            text.append("\n\n")
+            for place in names.indices {
+                text.append(copying: names[place])
+                text.append(":")
+                text.append(copying: values[place])
+                text.append("\n")
+            }
+            text.append("\n")
+            text.append(copying: namesLine)
+            text.append(copying: fields.contentHash)
         }
-        text.append(UInt8(ascii: "\n"))
-        text.append(copying: namesLine)
-        text.append(copying: fields.contentHash)
-        let hash = SHA256.hash(data: text)
-
-        text.removeAll(keepingCapacity: true)
-        text.append(copying: "AWS4-HMAC-SHA256\n")
-        text.append(copying: fields.amazonDate)
-        text.append(UInt8(ascii: "\n"))
-        text.append(copying: scopeLine)
-        Hexadecimal.append(hash, to: &text)
-        return key.isValid(signature: code, for: text)
+        var hash = SHA256()
+        unsafe canonicalRequest.withUnsafeBytes { unsafe hash.update(bufferPointer: $0) }
+        let stringToSign = [UInt8](byteCountMax: 128 + scopeLine.utf8.count) { text in
+            text.append("AWS4-HMAC-SHA256\n")
+            text.append(copying: fields.amazonDate)
+            text.append("\n")
+            text.append(copying: scopeLine)
+            unsafe hash.finalize().withUnsafeBytes { digest in
+                for word in 0..<4 { text.append(hexadecimal: unsafe digest.bytes.bigEndianUInt64(at: 8 * word)) }
+            }
+        }
+        return key.isValid(signature: code, for: stringToSign)
     }
 }
 
@@ -153,6 +161,6 @@ final class SigningProfileCache: Sendable {
     }
 
     private static func place(of text: Substring) -> Int {
-        Int(UInt(bitPattern: text.hashValue) % UInt(placeCount))
+        Int(unsafe text.utf8.span.withUnsafeBytes { unsafe CRC32C.checksum($0) }) % placeCount
     }
 }

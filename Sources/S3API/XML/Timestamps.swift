@@ -43,7 +43,7 @@ struct CivilTime {
             (0...59).contains(minute), (0...60).contains(second)
         else { return nil }
         let isLeap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
-        let monthLengths = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
+        let monthLengths: InlineArray = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
         guard day <= monthLengths[month - 1] else { return nil }
         let marchYear = month <= 2 ? year - 1 : year
         let era = marchYear / 400

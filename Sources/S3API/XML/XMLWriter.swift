@@ -20,21 +20,22 @@ package struct XMLWriter {
     }
 
     /// Ends the root element and hands out the document.
-    package consuming func finish(root: StaticString) -> ByteBuffer {
+    /// Not `consuming`: a caller that still holds the writer would have the whole document copied for the last tag.
+    package mutating func finish(root: StaticString) -> ByteBuffer {
         close(root)
         return buffer
     }
 
-    package mutating func open(_ name: StaticString) {
-        raw("<")
-        raw(name)
-        raw(">")
-    }
+    package mutating func open(_ name: StaticString) { tag("<", name) }
 
-    package mutating func close(_ name: StaticString) {
-        raw("</")
-        raw(name)
-        raw(">")
+    package mutating func close(_ name: StaticString) { tag("</", name) }
+
+    private mutating func tag(_ start: StaticString, _ name: StaticString) {
+        piece(byteCountMax: name.utf8CodeUnitCount + 3) { text in
+            text.append(start)
+            text.append(name)
+            text.append(">")
+        }
     }
 
     package mutating func element(_ name: StaticString, _ text: String) {
@@ -72,7 +73,7 @@ package struct XMLWriter {
 
     /// Markup, written as it stands.
     package mutating func raw(_ markup: StaticString) {
-        buffer.writeStaticString(markup)
+        buffer.writeText(byteCountMax: markup.utf8CodeUnitCount) { $0.append(markup) }
     }
 
     /// Markup with values that need no escapes. Many pieces written at once cost a fraction of as many calls.

@@ -54,13 +54,19 @@ private func decoded<Record>(
         #expect(head.checksumAlgorithm == record.checksum?.algorithm && head.checksumKind == record.checksum?.kind)
         let bodyID = unsafe head.bodyID(in: bytes.span.bytes)
         #expect(bodyID == record.bodyID)
-        for last in [nil, Self.owner, Owner(canonicalID: Self.owner.canonicalID, displayName: "other")] {
-            let owner = unsafe try head.owner(in: bytes.span.bytes, reusing: last)
-            #expect(owner == record.owner)
-        }
-        for last in [nil, "GLACIER", "STANDARD", ""] {
-            let storageClass = unsafe try head.storageClass(in: bytes.span.bytes, reusing: last)
-            #expect(storageClass == record.attributes.storageClass)
+        // Whatever a listing has read before, also the same bytes with another border between the texts.
+        let joined = Owner(canonicalID: record.owner.canonicalID + record.owner.displayName, displayName: "")
+        for owner in [record.owner, joined, Owner(canonicalID: record.owner.canonicalID, displayName: "other")] {
+            for storageClass in [nil, "GLACIER", "STANDARD", ""] {
+                var last = record
+                (last.owner, last.attributes.storageClass) = (owner, storageClass)
+                var texts = ListedTexts()
+                for listed in [last, record] {
+                    let bytes = listed.encode()
+                    try texts.read(try decoded(bytes, VersionRecordHead.decode), in: bytes.span.bytes)
+                    #expect(texts.owner == listed.owner && texts.storageClass == listed.attributes.storageClass)
+                }
+            }
         }
     }
 

@@ -13,6 +13,16 @@ final class MemoryEngine: MetadataEngine {
         var content = ByteBuffer()
         var owner: Owner
         var parts: [ObjectPart] = []
+
+        mutating func changeAttributes(_ body: (inout ObjectAttributes) -> Void) {
+            guard let old = put else { return }
+            var attributes = old.attributes
+            body(&attributes)
+            put = PutObject(
+                bucket: old.bucket, key: old.key, body: old.body, etag: old.etag, checksum: old.checksum,
+                attributes: attributes,
+                owner: old.owner)
+        }
     }
 
     struct Upload {
@@ -170,9 +180,11 @@ final class MemoryEngine: MetadataEngine {
             guard try state.bucket(request.bucket).info.versioning != .enabled else { throw MetadataError(.invalidArgument) }
             var version = try state.find(request.bucket, request.key, nil)
             guard version.put?.etag == request.expectedETag else { throw MetadataError(.preconditionFailed) }
-            let tags = version.put?.attributes.tags ?? []
-            version.put?.attributes = request.attributes
-            if request.keepsTags { version.put?.attributes.tags = tags }
+            version.changeAttributes { attributes in
+                let tags = attributes.tags
+                attributes = request.attributes
+                if request.keepsTags { attributes.tags = tags }
+            }
             version.modified = state.tick()
             state.updatesInPlace += 1
             state.buckets[request.bucket.name]?.keys[request.key]?[0] = version
@@ -204,10 +216,7 @@ final class MemoryEngine: MetadataEngine {
     ) throws(MetadataError) -> PutObjectResult {
         try with { state throws(MetadataError) in
             var version = try state.find(bucket, key, versionID)
-            if var put = version.put {
-                body(&put.attributes)
-                version.put = put
-            }
+            version.changeAttributes(body)
             let place = state.buckets[bucket.name]?.keys[key]?.firstIndex { $0.id == version.id }
             if let place { state.buckets[bucket.name]?.keys[key]?[place] = version }
             return try state.result(of: version, in: bucket)
