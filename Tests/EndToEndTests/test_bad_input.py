@@ -295,3 +295,10 @@ def test_nothing_leaks(own_server):
     wait_for(lambda: not own_server.body_files(), what="no body is left behind")
     wait_for(lambda: own_server.open_descriptors() <= before + 8, what="descriptors are back where they were")
     assert s3.list_objects_v2(Bucket="leaks")["KeyCount"] == 0
+
+
+@pytest.mark.parametrize("method", ["GET", "PUT", "DELETE"])
+def test_a_request_for_an_annotation_is_none_for_its_object(server, s3, bucket, method):
+    s3.put_object(Bucket=bucket, Key="k", Body=b"body")
+    assert raw(server, method, f"/{bucket}/k?annotation&annotationName=x").code == "NotImplemented"
+    assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"body"

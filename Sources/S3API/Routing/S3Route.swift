@@ -99,6 +99,8 @@ extension S3Route {
             S3Route(.bucket, .POST, "metadataTable", .notImplemented("CreateBucketMetadataTableConfiguration")),
             S3Route(
                 .bucket, .PUT, "metadataInventoryTable", .notImplemented("UpdateBucketMetadataInventoryTableConfiguration")),
+            S3Route(
+                .bucket, .PUT, "metadataAnnotationTable", .notImplemented("UpdateBucketMetadataAnnotationTableConfiguration")),
             S3Route(.bucket, .PUT, "metadataJournalTable", .notImplemented("UpdateBucketMetadataJournalTableConfiguration")),
         ]
 
@@ -116,6 +118,10 @@ extension S3Route {
     }
 
     private static let objects: [S3Route] = [
+        S3Route(.object, .GET, "annotation", with: "annotationName", .notImplemented("GetObjectAnnotation")),
+        S3Route(.object, .GET, "annotation", .notImplemented("ListObjectAnnotations")),
+        S3Route(.object, .PUT, "annotation", .notImplemented("PutObjectAnnotation")),
+        S3Route(.object, .DELETE, "annotation", .notImplemented("DeleteObjectAnnotation")),
         S3Route(.object, .PUT, "encryption", .notImplemented("UpdateObjectEncryption")),
         S3Route(.object, .GET, "legal-hold", .absent("GetObjectLegalHold")),
         S3Route(.object, .PUT, "legal-hold", .absent("PutObjectLegalHold")),

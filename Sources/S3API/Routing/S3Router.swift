@@ -12,11 +12,21 @@ package enum S3Router {
                 return operation
             }
         }
+        // S3 gains operations. A client that knows a newer one must not overwrite or delete the object by it.
+        if method == .PUT || method == .DELETE, target.query.items.contains(where: looksLikeSubresource) {
+            return .notImplemented("UnknownSubresource")
+        }
         switch level {
         case .service: return try service(method: method)
         case .bucket: return try bucket(method: method, target: target, headers: headers)
         case .object: return try object(method: method, target: target, headers: headers)
         }
+    }
+
+    /// It has no value, and is neither a parameter of the plain operations nor a header of a presigned URL.
+    private static func looksLikeSubresource(_ item: S3Query.Item) -> Bool {
+        (item.value ?? []).isEmpty && item.name != "versionId" && item.name != "partNumber"
+            && !["x-", "content-"].contains { ASCIICase.hasPrefix(item.name, $0) }
     }
 
     package static func level(of target: S3Target) -> S3ResourceLevel {

@@ -28,6 +28,8 @@ struct RouterTests {
             (.GET, "/b/k?response-content-type=a", .getObject), (.HEAD, "/b/k", .headObject),
             (.GET, "/b/k?attributes&versionId=null", .getObjectAttributes),
             (.GET, "/b/k?tagging", .getObjectTagging), (.PUT, "/b/k?tagging&versionId=null", .putObjectTagging),
+            (.DELETE, "/b/k?future", .notImplemented("UnknownSubresource")), (.GET, "/b/k?1234", .getObject),
+            (.PUT, "/b/k?future=&name=a", .notImplemented("UnknownSubresource")), (.PUT, "/b/k?x-amz-meta-a=", .putObject),
             (.DELETE, "/b/k?tagging=", .deleteObjectTagging),
             (.DELETE, "/b/k", .deleteObject), (.DELETE, "/b/k?versionId=x", .deleteObject),
             (.POST, "/b/k?uploads", .createMultipartUpload), (.PUT, "/b/k?uploadId=u&partNumber=1", .uploadPart),
