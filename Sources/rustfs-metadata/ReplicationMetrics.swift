@@ -111,6 +111,7 @@ extension PrometheusMetricsFactory {
 
     /// What replication itself records, by swift-metrics, which knows no help texts.
     private static let replicationHelp = [
+        ("rustfs_metadata_apply_inline_total", "Batches that the Raft loop applied itself, without the applier's thread."),
         ("rustfs_metadata_apply_batch_size", "Entries that a batch at the store held."),
         ("rustfs_metadata_apply_duration_seconds", "What applying one batch of committed entries took."),
         ("rustfs_metadata_log_write_duration_seconds", "What one write of the log took, its synchronization included."),

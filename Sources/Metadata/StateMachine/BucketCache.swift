@@ -26,11 +26,17 @@ struct BucketCache {
     /// Entries kept from batch to batch; about half a KiB each.
     static let bucketCountMax = 1024
 
+    /// Kept apart from `older` from batch to batch.
+    private static let recentCountMax = 16
+
+    /// Those that were changed lately. They are few, because the first change after a copy of the state machine copies them all.
     private var entries: [String: BucketEntry] = [:]
+    /// The others, and outdated ones of `entries`.
+    private var older: [String: BucketEntry] = [:]
     /// Buckets with counters to be written, in the order of their first change; a bucket that went may still be named.
     private var dirtyNames: [String] = []
 
-    subscript(name: String) -> BucketEntry? { entries[name] }
+    subscript(name: String) -> BucketEntry? { entries[name] ?? older[name] }
 
     mutating func insert(_ entry: BucketEntry, name: String) {
         entries[name] = entry
@@ -38,16 +44,22 @@ struct BucketCache {
     }
 
     mutating func update(_ name: String, record: BucketRecord, contribution: StateDigest) {
+        entries[name] = self[name]
         entries[name]?.record = record
         entries[name]?.recordContribution = contribution
     }
 
     mutating func remove(_ name: String) {
         entries[name] = nil
+        older[name] = nil
     }
 
     mutating func change(_ name: String, _ change: CounterChange) {
-        guard let place = entries.index(forKey: name) else { preconditionFailure("a bucket in use is in the cache") }
+        guard let place = entries.index(forKey: name) else {
+            guard let entry = older[name] else { preconditionFailure("a bucket in use is in the cache") }
+            entries[name] = entry
+            return self.change(name, change)
+        }
         if entries.values[place].change(change) { dirtyNames.append(name) }
     }
 
@@ -59,7 +71,10 @@ struct BucketCache {
             entries[name]?.countersAreDirty = false
         }
         dirtyNames.removeAll(keepingCapacity: true)
-        if entries.count > Self.bucketCountMax { entries.removeAll() }
+        guard entries.count > Self.recentCountMax else { return }
+        older.merge(entries) { _, newer in newer }
+        entries = [:]
+        if older.count > Self.bucketCountMax { older = [:] }
     }
 }
 

@@ -8,7 +8,8 @@ package import Raft
 ///     apply(entries 8…12, in: transaction) ─► store.commit ─► report to the replica, effects
 ///
 /// Pure over the transaction, like the state machine of the metadata: the same entries give the same bytes on each replica. One thread
-/// owns it. If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value: load another one.
+/// owns it. If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value: load another one, or go
+/// on with a copy from before. So it must stay a value, without references to anything that changes.
 package struct ReplicatedStateMachine {
     private var metadata: MetadataStateMachine
     private var sessions: SessionTable

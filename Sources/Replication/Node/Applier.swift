@@ -112,6 +112,7 @@ final class Applier: Sendable {
             // A state machine that has thrown is of no use, so that a copy makes the attempt.
             var next = state
             let transaction = next.store.makeNonblockingTransaction()
+            // Effects are left to the thread: to publish a changed bucket, or to release a body, may need the disk.
             guard case .batch(let batch)? = try? next.machine.nextStep(of: entries[...], within: self.limits),
                 batch.count == entries.count, let report = try? next.machine.apply(batch, in: transaction),
                 report.effects.isEmpty, (try? commit(transaction, of: report, next)) != nil
@@ -121,6 +122,7 @@ final class Applier: Sendable {
         }
         guard case let report?? = report else { return nil }
         finish(entries, report, since: begin)
+        metrics.appliedAtOnce()
         return report
     }
 

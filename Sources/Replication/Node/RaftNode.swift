@@ -431,6 +431,7 @@ package final class RaftNode: @unchecked Sendable {
         case .log(let work): log.add(work)
         case .fetch(let fetch): self.fetch(fetch)
         case .apply(let entries):
+            // From here on the pipeline holds back the installation of a snapshot, which therefore cannot overtake them.
             if let last = entries.last { log.applying(upTo: last.index) }
             committed += entries
         case .complete(let token, let outcome):

@@ -6,6 +6,7 @@ import RaftStorage
 package final class ReplicationMetrics: Sendable {
     private let appliedIndex = Gauge(label: "rustfs_metadata_applied_index")
     private let applyBatchSize = Recorder(label: "rustfs_metadata_apply_batch_size")
+    private let appliesAtOnce = Counter(label: "rustfs_metadata_apply_inline_total")
     private let term = Gauge(label: "rustfs_metadata_raft_term")
     private let isLeader = Gauge(label: "rustfs_metadata_raft_is_leader")
     private let hasLeader = Gauge(label: "rustfs_metadata_has_leader")
@@ -24,6 +25,8 @@ package final class ReplicationMetrics: Sendable {
         applyDuration.record(duration: duration)
         appliedIndex.record(Int64(clamping: index.rawValue))
     }
+
+    func appliedAtOnce() { appliesAtOnce.increment() }
 
     func softState(_ softState: SoftState) {
         term.record(Int64(clamping: softState.term.rawValue))

@@ -132,6 +132,22 @@ import Testing
         }
     }
 
+    @Test("Buckets that the cache has put aside come back as they were")
+    func olderBuckets() throws {
+        var (cached, fresh) = (try ApplyHarness(), try ApplyHarness())
+        let steps: [(String) -> MetadataChange] = [
+            { Sample.createBucket($0) }, { Sample.put($0, "k") }, { Sample.delete($0, "k") }, { Sample.deleteBucket($0) },
+            { Sample.put($0, "k") }, { Sample.createBucket($0) }, { Sample.versioning($0, .enabled) }, { Sample.put($0, "k") },
+        ]
+        for step in steps {
+            for change in (0..<40).map({ step("bucket-\($0)") }) {
+                try fresh.reload()
+                #expect(try cached.attempt(change) == fresh.attempt(change))
+            }
+        }
+        #expect(try cached.contents() == fresh.contents())
+    }
+
     @Test("More buckets than the cache keeps are all exact")
     func manyBuckets() throws {
         var harness = try ApplyHarness()
