@@ -10,7 +10,6 @@ import os
 import pathlib
 import statistics
 import sys
-import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
@@ -19,6 +18,7 @@ sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 from clusters import Cluster  # noqa: E402
 from figures import BINARIES, load, load_command, run_load, say  # noqa: E402
 from s3_client import S3Client  # noqa: E402
+from users import populate  # noqa: E402
 
 BUCKET = "bench"
 KEYS = 10_000
@@ -27,7 +27,10 @@ KEYS = 10_000
 class Side:
     """One build: a node without a cluster, or three nodes."""
 
-    def __init__(self, directory, binary, nodes):
+    def __init__(self, directory, binary, nodes, objects):
+        self.objects = objects
+        # Options of the load generator; none: it is the root user.
+        self.caller = {}
         self.cluster = Cluster(directory, count=nodes, engine="replicated" if nodes > 1 else "local")
         self.cluster.binary = binary
 
@@ -35,7 +38,7 @@ class Side:
         self.cluster.__enter__()
         self.client = S3Client(("127.0.0.1", self.cluster.s3_ports[0]))
         self.client.create_bucket(BUCKET)
-        load("put", *self.cluster.s3_ports, keys=KEYS, seconds=600)
+        load("put", *self.cluster.s3_ports, keys=self.objects, seconds=600)
         return self
 
     def __exit__(self, *_):
@@ -44,14 +47,11 @@ class Side:
 
     def generate(self, kind, number, seconds):
         """Runs a load: requests, and how many a second."""
-        if kind == "list":
-            pages, start = 0, time.monotonic()
-            while time.monotonic() - start < seconds:
-                pages += sum(1 for _ in self.client.pages(BUCKET, None))
-            return pages, pages / (time.monotonic() - start)
         # Enough keys that a put does not run out of them.
         options = {"keys": int(40_000 * seconds), "prefix": f"{number}-", "size": 256} if kind == "put" else {"keys": KEYS}
-        figures = run_load(load_command(kind, self.cluster.s3_ports, seconds=seconds, **options))
+        if kind == "list":
+            options["connections"] = 16
+        figures = run_load(load_command(kind, self.cluster.s3_ports, seconds=seconds, **options, **self.caller))
         return figures["all_requests"], figures["requests_per_second"]
 
     def measure(self, kind, number, seconds):
@@ -85,6 +85,8 @@ def main():
     parser.add_argument("--only", default="get,put,list,cluster-get,cluster-put", type=lambda text: text.split(","))
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--seconds", type=float, default=2)
+    parser.add_argument("--objects", type=int, default=KEYS)
+    parser.add_argument("--users", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
     options = parser.parse_args()
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
@@ -96,9 +98,11 @@ def main():
         with contextlib.ExitStack() as stack:
             binaries = BINARIES / "rustfs-metadata", options.binary.resolve()
             this, other = (
-                stack.enter_context(Side(pathlib.Path(options.directory) / name, binary, nodes))
+                stack.enter_context(Side(pathlib.Path(options.directory) / name, binary, nodes, max(KEYS, options.objects)))
                 for name, binary in zip(("this", "other"), binaries)
             )
+            if options.users:
+                this.caller = populate(this.cluster, this.client, BUCKET)
             for kind in kinds:
                 rates, costs = [], []
                 for number in range(options.rounds):

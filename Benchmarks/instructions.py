@@ -26,6 +26,8 @@ BUCKET = "bench"
 KEYS = 1500
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
 TICK = "4Raft0A4CoreV4tick"
+# ReplicatedStateMachine.apply(_:in:) and RocksDBStore.commit: what every node does for a write.
+APPLYING = re.compile(r"\$s(11ReplicaCore22ReplicatedStateMachineV5apply_2in|13KeyValueStore12RocksDBStoreC6commit_10durability).*F$")
 # What a count may differ from the table's.
 TOLERANCE = 0.05
 ROUNDS = 3
@@ -70,7 +72,7 @@ class CountedNode:
         command = ["callgrind_control", *arguments, str(self.cluster.pids[0])]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
-    def count(self, run):
+    def count(self, run, within):
         """What `run()` returns, the instructions meanwhile by function, and how many ticks passed."""
         self.control("--instr=on")
         result = run()
@@ -79,21 +81,23 @@ class CountedNode:
         dumps = [path for path in self.directory.glob("count.*") if path.suffix[1:].isdigit()]
         functions, ticks = collections.Counter(), 0
         for path in dumps:
-            ticks += read_dump(path, functions)
+            ticks += read_dump(path, functions, within)
             path.unlink()
         return result, functions, ticks
 
-    def cost(self, run):
+    def cost(self, run, within=None):
         """What one of the requests costs that `run()` counts, by function. What the node does anyway is taken off."""
-        _, idle, idle_ticks = self.count(lambda: time.sleep(1))
-        requests, functions, ticks = self.count(run)
+        _, idle, idle_ticks = self.count(lambda: time.sleep(1), within)
+        requests, functions, ticks = self.count(run, within)
         for function, count in idle.items():
             functions[function] -= count * ticks / idle_ticks
         return {function: count / requests for function, count in functions.items()}
 
 
-def read_dump(path, costs):
-    """Adds the instructions of each function in a file of callgrind's, without those of the functions it called; returns the ticks."""
+def read_dump(path, costs, within):
+    """Adds the instructions of each function in a file of callgrind's, without those of the functions it called; returns the ticks.
+
+    With `within`, only the functions that it matches count, with all that they call."""
     names, function, callee, calls, ticks = {}, None, None, 0, 0
     with open(path, errors="replace") as lines:
         for line in lines:
@@ -110,10 +114,12 @@ def read_dump(path, costs):
                 calls = int(rest.split()[0])
             elif re.match(r"[0-9+*-]", line):
                 # After `calls` the line says what the callee took.
-                if not calls:
-                    costs[function] += int(line.split()[1])
-                elif TICK in callee:
+                if calls and TICK in callee:
                     ticks += calls
+                elif not calls and not within:
+                    costs[function] += int(line.split()[1])
+                elif calls and within and within.match(callee) and not within.match(function):
+                    costs[callee] += int(line.split()[1])
                 calls = 0
     return ticks
 
@@ -145,7 +151,7 @@ def paths(node):
         query = "list-type=2&max-keys=1000"
         return sum(1 for _ in range(20) if node.client.request("GET", f"/{BUCKET}", query))
 
-    return {"get": get, "put": put, "list": list_pages}
+    return {"get": get, "put": put, "apply": put, "list": list_pages}
 
 
 def read_table():
@@ -166,7 +172,7 @@ def main():
             if options.only and name not in options.only:
                 continue
             # Whatever comes between can only add to a count.
-            cost = min((node.cost(run) for _ in range(ROUNDS)), key=lambda cost: sum(cost.values()))
+            cost = min((node.cost(run, APPLYING if name == "apply" else None) for _ in range(ROUNDS)), key=lambda cost: sum(cost.values()))
             count = round(sum(cost.values()))
             ratio = count / table.get(name, count)
             print(f"{name:<10} {count:>9} instructions a request, {ratio:.3f} of the table's")

@@ -85,9 +85,9 @@ class S3Client:
             raise ConnectionError(f"{status} {fields}\n{bytes(body)!r}")
         return body, int(fields.get("content-length", 0))
 
-    def status(self, method, path, body=b""):
+    def status(self, method, path, body=b"", query=""):
         """The status of the answer, whatever it is; for PUT, and for HEAD, whose answers have no body."""
-        self._send_head(self._head(method, path, "", len(body) if method == "PUT" else None) + body)
+        self._send_head(self._head(method, path, query, len(body) if method == "PUT" else None) + body)
         status, fields, start = self._read_answer()
         left = 0 if method == "HEAD" else int(fields.get("content-length", 0)) - len(start)
         while left > 0:

@@ -28,16 +28,18 @@ struct RequestSigner {
     }
 
     /// - Parameter bodyByteCount: `nil` for requests without a body.
-    func head(method: String, path: String, bodyByteCount: Int?) -> String {
+    /// - Parameter query: in canonical form.
+    func head(method: String, path: String, query: String = "", bodyByteCount: Int?) -> String {
         let signedHeaders = "host;x-amz-content-sha256;x-amz-date"
         let canonical =
-            "\(method)\n\(path)\n\nhost:\(host)\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:\(timestamp)\n\n"
+            "\(method)\n\(path)\n\(query)\nhost:\(host)\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:\(timestamp)\n\n"
             + "\(signedHeaders)\nUNSIGNED-PAYLOAD"
         let digest = Self.hexadecimal(SHA256.hash(data: Array(canonical.utf8)))
         let toSign = "AWS4-HMAC-SHA256\n\(timestamp)\n\(scope)\n\(digest)"
         let signature = Self.hexadecimal(HMAC<SHA256>.authenticationCode(for: Array(toSign.utf8), using: key))
         let length = bodyByteCount.map { "Content-Length: \($0)\r\n" } ?? ""
-        return "\(method) \(path) HTTP/1.1\r\nHost: \(host)\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\n"
+        let target = query.isEmpty ? path : "\(path)?\(query)"
+        return "\(method) \(target) HTTP/1.1\r\nHost: \(host)\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\n"
             + "x-amz-date: \(timestamp)\r\n\(length)Authorization: AWS4-HMAC-SHA256 Credential=\(accessKey)/\(scope), "
             + "SignedHeaders=\(signedHeaders), Signature=\(signature)\r\n\r\n"
     }

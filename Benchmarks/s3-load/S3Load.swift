@@ -15,9 +15,11 @@ struct S3Load: AsyncParsableCommand {
         /// Unsigned `GET` of `--path`.
         case fixed
         case get, head, put
+        /// The page that follows each key. Not with folders.
+        case list
     }
 
-    @Argument(help: "fixed, get, head or put.") var kind: Kind
+    @Argument(help: "fixed, get, head, put or list.") var kind: Kind
     @Option var host = "127.0.0.1"
     @Option(parsing: .singleValue, help: "May be given several times: the connections are spread over all.") var port: [Int]
     @Option(help: "Connections, each with one request at a time.") var connections = 64
@@ -87,6 +89,11 @@ struct S3Load: AsyncParsableCommand {
             host: "\(host):\(port[0])", accessKey: accessKey, secretKey: secretKey, region: region, time: time(nil))
         for number in 0..<keys {
             let key = folderSize > 0 ? "\(prefix)\(number / folderSize)/\(number % folderSize)" : "\(prefix)\(number)"
+            if kind == .list {
+                list.append(
+                    signer.head(method: "GET", path: "/\(bucket)", query: "list-type=2&start-after=\(key)", bodyByteCount: nil))
+                continue
+            }
             list.append(
                 signer.head(
                     method: kind.rawValue.uppercased(), path: "/\(bucket)/\(key)",
