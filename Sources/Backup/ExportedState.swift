@@ -158,7 +158,8 @@ extension BackupFigures {
             buckets += 1
             objects += counters.objects
             versions += counters.versions
-            bytes += counters.bytes
+            // Wraps, as the counters do: clients choose the sizes of external bodies.
+            bytes &+= counters.bytes
             try BackupError.store { () throws(KeyValueStoreError) in try cursor.next() }
         }
         var (count, contentByteCount, framedByteCount): (UInt64, UInt64, UInt64) = (0, 0, 0)

@@ -84,7 +84,8 @@ extension ValueType<String> {
             }
             let delimiters = name == "access key" ? Set("/,=\"".utf8) : []
             guard text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && !delimiters.contains($0) }) else {
-                throw ValueProblem("must be visible ASCII characters\(delimiters.isEmpty ? "" : " other than / , = \"")")
+                throw ValueProblem(
+                    "must be visible ASCII characters\(delimiters.isEmpty ? "" : " other than / , = \"") (no spaces)")
             }
         }
     }

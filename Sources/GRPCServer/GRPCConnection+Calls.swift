@@ -20,6 +20,7 @@ extension GRPCConnection {
             end(call, .deadlineExceeded)
             return
         }
+        if let refusal = call.method?.shape.refusal(of: message) { return end(call, refusal) }
         switch call.method?.handler {
         case .unary(let reply):
             call.phase = .running
@@ -115,6 +116,7 @@ extension GRPCConnection {
         writeOutput(of: call)
         call.phase = .ended
         server.counters.countCall(status?.code ?? .ok)
+        if let status { call.method?.onFailure?(status, call.context) }
         var trailers = status?.trailers ?? Self.trailers
         if !call.hasHeaders {
             if status == nil {

@@ -7,9 +7,25 @@ package struct GRPCService: Sendable {
     package var name: String
     package var methods: [String: GRPCMethod]
 
+    /// For requests that have no lists of messages in them.
     package init(name: String, methods: [String: GRPCMethod]) {
         self.name = name
         self.methods = methods
+    }
+
+    /// - Parameters:
+    ///   - descriptorSet: as of `GRPCReflection`. It tells what a request may cost to decode.
+    ///   - onFailure: is told of each call that ends with an error, on its event loop.
+    /// - Throws: if the descriptors cannot be read.
+    package init(
+        name: String, descriptorSet: String, onFailure: @escaping @Sendable (GRPCStatus, GRPCContext) -> Void,
+        methods: [String: GRPCMethod]
+    ) throws {
+        self.init(name: name, methods: methods)
+        for (method, shape) in try GRPCMessageShape.ofMethods(of: name, in: descriptorSet) {
+            self.methods[method]?.shape = shape
+            self.methods[method]?.onFailure = onFailure
+        }
     }
 }
 
@@ -25,6 +41,8 @@ package struct GRPCMethod: Sendable {
     }
 
     let handler: Handler
+    fileprivate(set) var shape = GRPCMessageShape()
+    fileprivate(set) var onFailure: (@Sendable (GRPCStatus, GRPCContext) -> Void)?
     /// See `endless`.
     private(set) var isEndless = false
 

@@ -93,6 +93,10 @@ package protocol MetadataEngine: Sendable {
     func listAllObjects(
         _ request: ListObjects, _ body: (ListObjectsPage) async -> Int
     ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition)
+    /// As `listAllObjects`, of versions.
+    func listAllVersions(
+        _ request: ListObjectVersions, _ body: (ListObjectVersionsPage) async -> Int
+    ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition)
     func listObjectVersions(_ request: ListObjectVersions) async throws(MetadataError) -> ListObjectVersionsPage
 
     // MARK: Multipart uploads

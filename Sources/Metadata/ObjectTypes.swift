@@ -255,6 +255,8 @@ package enum BucketVersioning: UInt8, Sendable {
 }
 
 package struct BucketInfo: Hashable, Sendable {
+    /// A bucket that is made anew under its name has another one.
+    package var id: BucketID
     package var name: String
     package var createdMilliseconds: UInt64
     package var owner: Owner
@@ -266,8 +268,9 @@ package struct BucketInfo: Hashable, Sendable {
 
     package init(
         name: String, createdMilliseconds: UInt64, owner: Owner, versioning: BucketVersioning, location: String,
-        documents: CommitPosition? = nil
+        documents: CommitPosition? = nil, id: BucketID = BucketID(0)
     ) {
+        self.id = id
         self.name = name
         self.createdMilliseconds = createdMilliseconds
         self.owner = owner

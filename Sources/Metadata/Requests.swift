@@ -159,7 +159,14 @@ package final class PutObject: Sendable {
     }
 }
 
+// A new field belongs into `replacing` and `==`, too.
 extension PutObject: Hashable {
+    package func replacing(body: ObjectBody? = nil, etag: ETag? = nil, attributes: ObjectAttributes? = nil) -> PutObject {
+        PutObject(
+            bucket: bucket, key: key, body: body ?? self.body, etag: etag ?? self.etag, checksum: checksum,
+            attributes: attributes ?? self.attributes, owner: owner, conditions: conditions)
+    }
+
     package static func == (left: PutObject, right: PutObject) -> Bool {
         left.bucket == right.bucket && left.key == right.key && left.body == right.body && left.etag == right.etag
             && left.checksum == right.checksum && left.attributes == right.attributes && left.owner == right.owner

@@ -38,6 +38,14 @@ extension MetadataService {
         return try caller(context)
     }
 
+    func logRefusal(_ status: GRPCStatus, _ context: GRPCContext) {
+        guard status.code == .permissionDenied || status.code == .unauthenticated else { return }
+        s3.audit.write(
+            call: context.headers.first(name: ":path") ?? "", isDenial: status.code == .permissionDenied,
+            accessKey: context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey,
+            from: context.peer.remoteAddress)
+    }
+
     /// RFC 7617. Neither of the two keys can have a colon in it that matters: the first one divides them.
     private static func basic(_ field: String) -> (accessKey: String, secretKey: [UInt8])? {
         let parts = field.split(separator: " ", maxSplits: 1)

@@ -6,14 +6,15 @@ import SwiftProtobuf
 
 /// A stretch of the change feed, encoded once for all whom it is told.
 struct EncodedChanges: Sendable {
-    fileprivate struct Change {
-        let position: CommitPosition
-        let bucket: String
-        let key: [UInt8]
-        /// Milliseconds UTC.
-        let timestamp: UInt64
+    private struct Change {
+        let listed: ListedChange
         /// Its end in `bytes`; its beginning is that of the one before.
         let end: Int
+    }
+
+    /// What a watcher is told of a change.
+    enum Sight {
+        case nothing, withoutTags, whole
     }
 
     let history: UInt64
@@ -27,33 +28,37 @@ struct EncodedChanges: Sendable {
         (history, end, isLast) = (page.history, page.end, page.isLast)
         changes.reserveCapacity(page.changes.count)
         for change in page.changes {
-            bytes.writeBytes(try Self.encode(.with { $0.changes = [RPCChange(change, history: page.history)] }))
-            let record = change.record
-            changes.append(
-                Change(
-                    position: change.position, bucket: record.bucket, key: record.key, timestamp: record.timestamp,
-                    end: bytes.writerIndex))
+            bytes.writeBytes(try encode(change))
+            changes.append(Change(listed: change, end: bytes.writerIndex))
         }
+    }
+
+    private func encode(_ change: ListedChange) throws(GRPCStatus) -> [UInt8] {
+        try Self.encode(.with { $0.changes = [RPCChange(change, history: history)] })
     }
 
     private static func encode(_ message: RPCWatchResponse) throws(GRPCStatus) -> [UInt8] {
         do { return try message.serializedBytes() } catch { throw GRPCStatus(.internal, "The answer could not be encoded.") }
     }
 
-    /// Those behind a position that are of these buckets, and of keys with a prefix if there is one.
+    /// Those behind a position that a watcher is to see.
     /// - Returns: nil: there are none.
     func message(
-        after position: CommitPosition?, prefix: [UInt8], in buckets: [String: BucketInfo]
+        after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
     ) throws(GRPCStatus) -> GRPCEncodedMessage? {
         var message = ByteBuffer()
         var begin = 0
         for change in changes {
             defer { begin = change.end }
-            guard position.map({ $0 < change.position }) ?? true, prefix.isEmpty || change.key.starts(with: prefix),
-                change.isOfPresent(buckets[change.bucket]),
-                let slice = bytes.getSlice(at: begin, length: change.end - begin)
-            else { continue }
-            message.writeImmutableBuffer(slice)
+            if let position, change.listed.position <= position { continue }
+            switch try sight(change.listed.record) {
+            case .nothing: break
+            case .whole: message.writeBytes(bytes.readableBytesView[begin..<change.end])
+            case .withoutTags:
+                var listed = change.listed
+                listed.record.tags = []
+                message.writeBytes(try encode(listed))
+            }
         }
         guard message.readableBytes > 0 else { return nil }
         message.writeBytes(try Self.encode(progress))
@@ -62,17 +67,6 @@ struct EncodedChanges: Sendable {
 
     /// Tells how far the feed has come.
     var progress: RPCWatchResponse { .with { $0.position = RPCPosition(history: history, end) } }
-}
-
-extension EncodedChanges.Change {
-    /// No two nodes' clocks are further apart.
-    private static var clockSkewMillisecondsMax: UInt64 { 60_000 }
-
-    /// Whether it can be of this bucket, and not of an earlier one of its name, which may have been another account's.
-    fileprivate func isOfPresent(_ present: BucketInfo?) -> Bool {
-        guard let present else { return false }
-        return timestamp + Self.clockSkewMillisecondsMax >= present.createdMilliseconds
-    }
 }
 
 extension RPCChange {
@@ -92,7 +86,7 @@ extension RPCChange {
 }
 
 extension RPCChange.Kind {
-    fileprivate init(_ kind: ChangeRecord.Kind) {
+    init(_ kind: ChangeRecord.Kind) {
         self =
             switch kind {
             case .objectCreated: .objectCreated

@@ -7,8 +7,12 @@ extension GRPCStatus {
 
     /// - Parameter operation: its place in a transaction.
     package init(_ error: S3Error, operation: Int? = nil) {
+        self.init(error, metadata: operation.map { ["operation": "\($0)"] } ?? [:])
+    }
+
+    init(_ error: S3Error, metadata: [String: String]) {
         self = GRPCStatus(GRPCStatusCode(error), error.message).with(
-            reason: error.code, domain: Self.domain, metadata: operation.map { ["operation": "\($0)"] } ?? [:])
+            reason: error.code, domain: Self.domain, metadata: metadata)
         if code == .unavailable { self = with(retryDelay: .seconds(1)) }
     }
 }
@@ -25,7 +29,7 @@ extension GRPCStatusCode {
             case "AuthorizationHeaderMalformed", "ExpiredToken", "InvalidAccessKeyId", "InvalidToken", "SignatureDoesNotMatch":
                 .unauthenticated
             case "BucketAlreadyExists", "BucketAlreadyOwnedByYou": .alreadyExists
-            case "BucketNotEmpty", "InvalidObjectState", "PreconditionFailed": .failedPrecondition
+            case "BucketNotEmpty", "InvalidBucketState", "InvalidObjectState", "PreconditionFailed": .failedPrecondition
             // The version is a delete marker.
             case "MethodNotAllowed": .notFound
             case "ChangesExpired", "HistoryChanged", "InvalidRange": .outOfRange

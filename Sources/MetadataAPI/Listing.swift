@@ -12,9 +12,7 @@ extension MetadataService {
         var failure: GRPCStatus?
         var end: RPCPosition?
         try await streaming { () async throws(S3Error) in
-            var query = [("prefix", message.prefix)]
-            if !message.delimiter.isEmpty { query.append(("delimiter", message.delimiter)) }
-            if message.limit > 0 { query.append(("max-keys", "\(message.limit)")) }
+            let query = Self.query(prefix: message.prefix, delimiter: message.delimiter, limit: message.limit)
             let request = try S3Request(
                 .listObjectsV2, by: try await newestCaller(context), bucket: message.bucket, query: query,
                 read: try ReadOptions(message.read)
@@ -47,6 +45,65 @@ extension MetadataService {
         }
         if let failure { throw failure }
         if let end { try await writer.write(.with { $0.position = end }) }
+    }
+
+    func listObjectVersions(
+        _ message: RPCListObjectVersionsRequest, _ context: GRPCContext,
+        _ writer: GRPCResponseWriter<RPCListObjectVersionsResponse>
+    ) async throws(GRPCStatus) {
+        var failure: GRPCStatus?
+        let end: (history: UInt64, end: CommitPosition)
+        do throws(S3Error) {
+            let request = S3Request(
+                .listObjectVersions, by: try await newestCaller(context), bucket: message.bucket,
+                query: Self.query(prefix: message.prefix, delimiter: message.delimiter, limit: message.limit),
+                read: try ReadOptions(message.read))
+            end = try await permitted(request) { request throws(S3Error) in
+                var remaining = message.limit == 0 ? UInt64.max : message.limit
+                let wanted = ListObjectVersions(
+                    bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
+                    delimiter: Array(message.delimiter.utf8), keyMarker: Array(message.startAfter.utf8), versionMarker: nil,
+                    maxKeys: Int(min(remaining, Self.pageKeyCountMax)), read: request.read)
+                return try await request.answering { () async throws(MetadataError) in
+                    try await engine.listAllVersions(wanted) { page in
+                        remaining -= UInt64(page.versions.count + page.commonPrefixes.count)
+                        do throws(GRPCStatus) { try await writer.write(RPCListObjectVersionsResponse(page)) } catch {
+                            failure = error
+                            return 0
+                        }
+                        return Int(min(remaining, Self.pageKeyCountMax))
+                    }
+                }
+            }
+        } catch { throw GRPCStatus(error) }
+        if let failure { throw failure }
+        try await writer.write(.with { $0.position = RPCPosition(history: end.history, end.end) })
+    }
+
+    /// What policies see of a listing.
+    private static func query(prefix: String, delimiter: String, limit: UInt64) -> [(String, String)] {
+        var query = [("prefix", prefix)]
+        if !delimiter.isEmpty { query.append(("delimiter", delimiter)) }
+        if limit > 0 { query.append(("max-keys", "\(limit)")) }
+        return query
+    }
+}
+
+extension RPCListObjectVersionsResponse {
+    fileprivate init(_ page: ListObjectVersionsPage) {
+        self.init()
+        versions = page.versions.map { version in
+            .with {
+                $0.key = version.object.key.description
+                $0.versionID = version.versionID.text
+                $0.isLatest = version.isLatest
+                $0.isDeleteMarker = version.isDeleteMarker
+                $0.etag = version.isDeleteMarker ? "" : version.object.etag.unquoted
+                $0.size = version.object.size
+                $0.modifiedMs = version.object.lastModifiedMilliseconds
+            }
+        }
+        commonPrefixes = page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) }
     }
 }
 

@@ -29,11 +29,25 @@ extension ReadOptions {
     }
 }
 
+extension WriteConsistency {
+    init(_ message: RPCWriteConsistency) throws(S3Error) {
+        switch message {
+        case .strong: self = .strong
+        case .eventual: self = .eventual
+        case .UNRECOGNIZED: throw .invalid("the consistency is unknown")
+        }
+    }
+}
+
 extension HTTPHeaders {
     /// What has to be so for a write, as S3 says it.
-    mutating func add(_ conditions: RPCConditions) {
+    /// - Parameter prefix: of the name of `If-Match`.
+    mutating func add(_ conditions: RPCConditions, prefix: String = "") throws(S3Error) {
+        guard conditions.ifMatch.count <= 16, conditions.ifMatch.allSatisfy({ $0.utf8.count <= 64 }) else {
+            throw .invalid("if_match has at most 16 ETags")
+        }
         if conditions.ifAbsent { add(name: "if-none-match", value: "*") }
-        for tag in conditions.ifMatch { add(name: "if-match", value: tag) }
+        for tag in conditions.ifMatch { add(name: prefix + "if-match", value: tag) }
     }
 
     /// - Throws: `InvalidArgument` for what S3 could not send back as a header.
@@ -41,6 +55,11 @@ extension HTTPHeaders {
         self.init()
         if object.hasAttributes {
             let attributes = object.attributes
+            // More than S3 allows, whose errors say more: this only keeps the work small.
+            let texts = attributes.userMetadata.map { ($0.key, $0.value) } + attributes.tags.map { ($0.key, $0.value) }
+            guard texts.count <= 256, texts.reduce(0, { $0 + $1.0.utf8.count + $1.1.utf8.count }) <= 32 << 10 else {
+                throw .invalid("user_metadata and tags have at most 256 entries and 32 KiB together")
+            }
             var fields = FormFields()
             for (name, value) in [
                 ("content-type", attributes.contentType), ("cache-control", attributes.cacheControl),
@@ -53,7 +72,7 @@ extension HTTPHeaders {
             }
             self = try fields.headers()
         }
-        add(object.conditions)
+        try add(object.conditions)
     }
 }
 

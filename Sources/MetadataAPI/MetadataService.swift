@@ -15,9 +15,9 @@ package struct MetadataService<Engine: MetadataEngine>: Sendable {
 
     package static var name: String { "rustfs.metadata.v1.Metadata" }
 
-    package var service: GRPCService {
-        GRPCService(
-            name: Self.name,
+    package func service() throws -> GRPCService {
+        try GRPCService(
+            name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
             methods: [
                 "CreateBucket": .unary(createBucket),
                 "DeleteBucket": .unary(deleteBucket),
@@ -33,6 +33,13 @@ package struct MetadataService<Engine: MetadataEngine>: Sendable {
                 "RenamePrefix": .unary(renamePrefix),
                 "SetObjectTags": .unary(setObjectTags),
                 "ListObjects": .serverStream(listObjects),
+                "ListObjectVersions": .serverStream(listObjectVersions),
+                "CreateMultipartUpload": .unary(createMultipartUpload),
+                "UploadPart": .clientStream(uploadPart),
+                "CompleteMultipartUpload": .unary(completeMultipartUpload),
+                "AbortMultipartUpload": .unary(abortMultipartUpload),
+                "ListParts": .unary(listParts),
+                "ListMultipartUploads": .unary(listMultipartUploads),
                 "Commit": .unary(commit),
                 "Watch": GRPCMethod.serverStream(watch).endless,
             ])

@@ -12,12 +12,16 @@ extension MetadataService {
         answer(
             context,
             UnaryCall(
-                request: { caller throws(S3Error) in try S3Request(putting: message.object, by: caller) },
+                request: { caller throws(S3Error) in
+                    var request = try S3Request(putting: message.object, by: caller)
+                    request.write = try WriteConsistency(message.consistency)
+                    return request
+                },
                 later: { request throws(S3Error) in
                     let content = try await contents(of: [message], on: request.eventLoop)[0]
                     let put = try put(content, request)
                     let result = try await request.answering { () async throws(MetadataError) in
-                        try await engine.putObject(put)
+                        try await engine.putObject(put, consistency: request.write)
                     }
                     return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
                 },
@@ -25,7 +29,7 @@ extension MetadataService {
                     guard message.data.count < byteCountMaxAtOnce else { return .later }
                     let put = try put(try PutContent(message), request)
                     return .promised { complete in
-                        engine.putObject(put, consistency: .strong) { result in
+                        engine.putObject(put, consistency: request.write) { result in
                             complete(
                                 result.map { RPCPutObjectResponse($0, appliedIndex: appliedIndex) }
                                     .mapError { S3Error($0, for: request) })
@@ -47,7 +51,8 @@ extension MetadataService {
                 later: { request throws(S3Error) in
                     let request = try await s3.operations.lookingBack(request)
                     if message.withoutBody {
-                        return RPCGetObjectResponse(try await s3.operations.objectInfo(request), nil, request)
+                        return RPCGetObjectResponse(
+                            try shown(try await s3.operations.objectInfo(request), to: request), nil, request)
                     }
                     return try await s3.operations.retryingLookup(request) { request throws(S3Error) in
                         let (info, body) = try await open(request)
@@ -78,7 +83,7 @@ extension MetadataService {
                     }
                     guard let (info, bytes) = found else { return .later }
                     try access.check(info, for: request)
-                    return .now(RPCGetObjectResponse(info, bytes, request))
+                    return .now(RPCGetObjectResponse(try shown(info, to: request), bytes, request))
                 }))
     }
 
@@ -87,16 +92,27 @@ extension MetadataService {
         let target = try GetObject(request)
         let found = try await request.answering { () async throws(MetadataError) in try await engine.getObjectReader(target) }
         try access.check(found.info, for: request)
-        return found
+        return (try shown(found.info, to: request), found.body)
+    }
+
+    /// Without its tags, unless the caller may read those, too.
+    private func shown(_ object: ObjectInfo, to request: S3Request) throws(S3Error) -> ObjectInfo {
+        guard !object.attributes.tags.isEmpty, try !access.mayReadTags(of: request.key, object, by: request) else {
+            return object
+        }
+        var object = object
+        object.attributes.tags = []
+        return object
     }
 
     func deleteObject(_ message: RPCDeleteObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCDeleteObjectResponse> {
         answer(
             context,
-            UnaryCall(request: { S3Request(deleting: message, by: $0) }) { request throws(S3Error) in
+            UnaryCall(request: { caller throws(S3Error) in try S3Request(deleting: message, by: caller) }) {
+                request throws(S3Error) in
                 let target = try DeleteObject(request)
                 let result = try await request.answering { () async throws(MetadataError) in
-                    try await engine.deleteObject(target)
+                    try await engine.deleteObject(target, consistency: request.write)
                 }
                 return RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
             })
@@ -109,8 +125,8 @@ extension MetadataService {
                 request: { caller throws(S3Error) in
                     guard !message.conditions.ifAbsent else { throw .invalid("an object that is renamed must be there") }
                     var headers = HTTPHeaders()
-                    headers.add(message.newKeyConditions)
-                    for tag in message.conditions.ifMatch { headers.add(name: "x-amz-rename-source-if-match", value: tag) }
+                    try headers.add(message.newKeyConditions)
+                    try headers.add(message.conditions, prefix: "x-amz-rename-source-")
                     return S3Request(.renameObject, by: caller, bucket: message.bucket, key: message.newKey, headers: headers)
                 },
                 later: { request throws(S3Error) in

@@ -54,9 +54,7 @@ extension MetadataService {
         guard case .put(let put) = try s3.operations.answer(request) else {
             preconditionFailure("a small body is put at once")
         }
-        return PutObject(
-            bucket: put.bucket, key: put.key, body: content.body, etag: content.etag, checksum: put.checksum,
-            attributes: put.attributes, owner: put.owner, conditions: put.conditions)
+        return put.replacing(body: content.body, etag: content.etag)
     }
 }
 
@@ -65,11 +63,12 @@ extension S3Request {
         self.init(.putObject, by: caller, bucket: object.bucket, key: object.key, headers: try HTTPHeaders(object))
     }
 
-    init(deleting message: RPCDeleteObjectRequest, by caller: Caller) {
+    init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         var headers = HTTPHeaders()
-        headers.add(message.conditions)
+        try headers.add(message.conditions)
         self.init(
             .deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID, headers: headers)
+        write = try WriteConsistency(message.consistency)
     }
 
     init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) {

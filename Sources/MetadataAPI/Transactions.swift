@@ -25,6 +25,8 @@ extension MetadataService {
         var steps: [Step] = []
         for (index, operation) in message.operations.enumerated() {
             place = index
+            // Many decisions take long, and other requests wait.
+            if index % 50 == 49 { await Task.yield() }
             steps.append(try Step(operation, by: caller))
             if let right = access.rightAtHand(of: steps[index].request) {
                 steps[index].request.admit(right)
@@ -96,10 +98,9 @@ extension MetadataService {
         do throws(S3Error) {
             return try CheckObject(try await s3.operations.objectInfo(step.request, newTags: newTags), of: step.request)
         } catch {
-            // What is not there can be asked for all the same.
-            guard error.code == "NoSuchKey", case .check = step.operation else {
-                throw access.hidingMissingKeys(error, from: step.request)
-            }
+            // What is not there can be asked for all the same, by whoever may know that.
+            let error = access.hidingMissingKeys(error, from: step.request)
+            guard error.code == "NoSuchKey", case .check = step.operation else { throw error }
             return CheckObject(
                 bucket: try step.request.bucketReference(), key: try step.request.objectKey(),
                 conditions: WriteConditions(ifNoneMatch: [.any]))
@@ -112,6 +113,12 @@ extension MetadataService {
         case .put: return .putObject(try put(contents.removeFirst(), request))
         case .delete: return .deleteObject(try DeleteObject(request))
         case .setTags(let message): return .setObjectTagging(try tagging(message, request))
+        case .setAttributes(let message):
+            guard let etag = ETag(unquoted: message.etag) else { throw .invalid("etag must be that of the object") }
+            return .updateMetadata(
+                UpdateObjectMetadata(
+                    bucket: try request.bucketReference(), key: try request.objectKey(), expectedETag: etag,
+                    attributes: try ObjectAttributes(request.headers), keepsTags: true, conditions: WriteConditions()))
         case .check(let message):
             return .checkObject(
                 CheckObject(
@@ -137,11 +144,22 @@ private struct Step: Sendable {
         self.operation = operation
         switch operation {
         case .put(let put): request = try S3Request(putting: put.object, by: caller)
-        case .delete(let delete): request = S3Request(deleting: delete, by: caller)
+        case .delete(let delete): request = try S3Request(deleting: delete, by: caller)
         case .setTags(let tagging): request = S3Request(tagging: tagging, by: caller)
+        case .setAttributes(let update):
+            guard update.attributes.tags.isEmpty else {
+                throw .invalid("set_attributes leaves tags alone: set_tags changes them")
+            }
+            // It takes the rights of a conditional put.
+            let object = RPCObjectToPut.with {
+                ($0.bucket, $0.key, $0.attributes) = (update.bucket, update.key, update.attributes)
+                $0.conditions.ifMatch = [update.etag]
+            }
+            request = try S3Request(putting: object, by: caller)
         case .check(let check):
             var headers = HTTPHeaders()
-            headers.add(check.conditions)
+            try headers.add(check.conditions)
+            guard check.tags.count <= RecordLimits.tagCountMax else { throw .invalid("no object has so many tags") }
             // Tags are told by another action than the rest.
             request = S3Request(
                 check.tags.isEmpty ? .headObject : .getObjectTagging, by: caller, bucket: check.bucket, key: check.key,

@@ -16,20 +16,31 @@ extension MetadataService {
             throw GRPCStatus(S3Error.invalid("the first message must have the object"))
         }
         do throws(S3Error) {
-            var request = try S3Request(putting: object, by: try await newestCaller(context))
-            // The body of a request that is refused is not read.
-            request.admit(try await access.decide(request))
-            let plan = try BodyPlan(
-                operation: .putObject, headers: ["transfer-encoding": "chunked"],
-                signature: VerifiedSignature(identity: request.identity, payloadHash: .unsigned),
-                limits: s3.configuration.limits)
-            request.body = .streamed(
-                VerifiedBodyStream(
-                    source: UploadedBody(messages: messages), plan: plan, hashing: s3.operations.hashing,
-                    eventLoop: request.eventLoop))
+            let request = try await admitted(
+                try S3Request(putting: object, by: try await newestCaller(context)), body: messages
+            ) {
+                if case .data(let data)? = $0.part { data } else { nil }
+            }
             let result = try await s3.operations.storeObject(request, in: try request.bucketReference())
             return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
         } catch { throw GRPCStatus(error) }
+    }
+
+    /// The request with the rest of the messages as its body, which is not read if the caller is refused.
+    /// - Parameter data: of a message; nil: it has something else.
+    func admitted<Request>(
+        _ request: S3Request, body messages: GRPCRequestReader<Request>, _ data: @escaping @Sendable (Request) -> Data?
+    ) async throws(S3Error) -> S3Request {
+        var request = request
+        request.admit(try await access.decide(request))
+        let plan = try BodyPlan(
+            operation: request.operation, headers: ["transfer-encoding": "chunked"],
+            signature: VerifiedSignature(identity: request.identity, payloadHash: .unsigned), limits: s3.configuration.limits)
+        request.body = .streamed(
+            VerifiedBodyStream(
+                source: UploadedBody(messages: messages, data: data), plan: plan, hashing: s3.operations.hashing,
+                eventLoop: request.eventLoop))
+        return request
     }
 
     func downloadObject(
@@ -91,14 +102,15 @@ private struct Download<Body: ObjectBodyReader>: Sendable {
 }
 
 /// The data of an upload, as the body of a request.
-private struct UploadedBody: HTTPBodyStream {
-    let messages: GRPCRequestReader<RPCUploadObjectRequest>
+private struct UploadedBody<Request: Message>: HTTPBodyStream {
+    let messages: GRPCRequestReader<Request>
+    let data: @Sendable (Request) -> Data?
 
     func next() async throws(HTTPBodyError) -> ByteBuffer? {
-        let message: RPCUploadObjectRequest?
+        let message: Request?
         do throws(GRPCStatus) { message = try await messages.next() } catch { throw .connectionClosed }
         guard let message else { return nil }
-        guard case .data(let data)? = message.part else { throw .malformed }
+        guard let data = data(message) else { throw .malformed }
         return ByteBuffer(bytes: data)
     }
 

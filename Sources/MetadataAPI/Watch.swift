@@ -4,9 +4,6 @@ import S3API
 import SwiftProtobuf
 
 extension MetadataService {
-    /// After so long a caller whose rights have gone is told nothing more.
-    private static var decisionMilliseconds: UInt64 { 3000 }
-    private static var bucketCountMax: Int { 100 }
     private static var progressMillisecondsDefault: UInt64 { 10_000 }
     /// Changes that follow one another faster share a message: each costs more than its changes.
     private static var messageMillisecondsMin: UInt64 { 10 }
@@ -14,49 +11,38 @@ extension MetadataService {
     func watch(
         _ message: RPCWatchRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCWatchResponse>
     ) async throws(GRPCStatus) {
-        var requests: [S3Request] = []
+        var watcher: Watcher<Engine>
         var changes: ListChanges
-        var buckets: [String: BucketInfo] = [:]
         do throws(S3Error) {
-            let names = Set(message.buckets)
-            guard (1...Self.bucketCountMax).contains(names.count) else {
-                throw .invalid("buckets must name 1 to \(Self.bucketCountMax)")
-            }
-            let caller = try await newestCaller(context)
-            requests = names.map {
-                S3Request(.listObjectVersions, by: caller, bucket: $0, query: [("prefix", message.prefix)])
-            }
+            watcher = try Watcher(message, context, self)
             // After it this node has every change that any node has told.
-            buckets = try await admit(&requests)
+            try await watcher.admit()
+            if let missing = watcher.missingBucket { throw missing }
             changes = ListChanges(
-                after: nil, history: message.after.history, buckets: names, prefix: Array(message.prefix.utf8))
+                after: nil, history: message.after.history, buckets: Set(message.buckets),
+                prefix: message.prefixes.count == 1 ? Array(message.prefixes[0].utf8) : [])
             if message.hasAfter {
                 changes.after = CommitPosition(index: message.after.index, offset: message.after.offset)
             } else if !message.fromOldest {
-                let now = try await requests[0].answering { () async throws(MetadataError) in
-                    try await engine.listChanges(ListChanges(after: nil, maxChanges: 0))
+                let now: ListChangesPage
+                do throws(MetadataError) { now = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0)) } catch {
+                    throw S3Error(error)
                 }
                 (changes.after, changes.history) = (now.end, now.history)
             }
         } catch { throw GRPCStatus(error) }
 
         let interval = message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : UInt64(message.progressIntervalMs)
-        var decided = ContinuousClock.now
         // The first message comes at once.
         var written: ContinuousClock.Instant?
         var isAtEnd = false
         while true {
-            var refusal: S3Error?
-            if decided.millisecondsAgo >= Self.decisionMilliseconds {
-                do throws(S3Error) { buckets = try await admit(&requests) } catch {
-                    // How a bucket has gone is told before.
-                    guard error.code == "NoSuchBucket" else { throw GRPCStatus(error) }
-                    refusal = error
-                }
-                decided = .now
-            }
+            // How a bucket has gone is told first: that is among the changes that are read after it was missed.
+            let missing = watcher.missingBucket
             let next = try await nextChanges(changes, isAtEnd: isAtEnd)
-            if let told = try next.message(after: changes.after, prefix: changes.prefix, in: buckets) {
+            // After they are read: nobody is told of a change that was made after the right to it had gone.
+            if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
+            if let told = try next.message(after: changes.after, watcher.sight) {
                 try await writer.write(told)
                 written = .now
             } else if (written?.millisecondsAgo ?? interval) >= interval {
@@ -67,11 +53,12 @@ extension MetadataService {
             (changes.history, isAtEnd) = (next.history, next.isLast)
             guard !Task.isCancelled else { throw GRPCStatus(.cancelled, "The call is over.") }
             guard isAtEnd else { continue }
-            if let refusal { throw GRPCStatus(refusal) }
+            if let missing { throw GRPCStatus(missing) }
+            if watcher.missingBucket != nil { continue }
             let silence = written?.millisecondsAgo ?? 0
             await engine.awaitChange(
                 after: next.end.index,
-                milliseconds: min(interval - min(silence, interval), Self.decisionMilliseconds))
+                milliseconds: min(interval - min(silence, interval), Watcher<Engine>.decisionMilliseconds))
             if let pause = written?.millisecondsAgo, pause < Self.messageMillisecondsMin {
                 try? await Task.sleep(for: .milliseconds(Self.messageMillisecondsMin - pause))
             }
@@ -85,24 +72,98 @@ extension MetadataService {
             return try changes.get()
         }
         let page: ListChangesPage
-        do throws(MetadataError) { page = try await engine.listChanges(request) } catch { throw GRPCStatus(S3Error(error)) }
+        do throws(MetadataError) { page = try await engine.listChanges(request) } catch {
+            guard error.code == .changesExpired,
+                let kept = try? await engine.listChanges(ListChanges(after: nil, maxChanges: 1))
+            else { throw GRPCStatus(S3Error(error)) }
+            let oldest = kept.changes.first?.position.index ?? kept.end.index + 1
+            throw GRPCStatus(S3Error(error), metadata: ["oldest_index": "\(oldest)"])
+        }
         return try EncodedChanges(page)
     }
+}
 
-    /// Decides by the newest state whether the caller may know what changes in each of the buckets.
-    private func admit(_ requests: inout [S3Request]) async throws(S3Error) -> [String: BucketInfo] {
-        var buckets: [String: BucketInfo] = [:]
-        for index in requests.indices {
-            requests[index] = try await access.decidedAgain(requests[index])
-            let info = try await access.repeating(requests[index]) { request throws(S3Error) in
-                let bucket = try request.bucketReference()
-                return try await request.answering { () async throws(MetadataError) in
-                    try await engine.getBucket(bucket, read: .eventual)
-                }
-            }
-            buckets[info.name] = info
+/// What a call of Watch asks for, and what its caller may know of that.
+private struct Watcher<Engine: MetadataEngine>: Sendable {
+    /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
+    static var decisionMilliseconds: UInt64 { 3000 }
+    /// Each pair of a bucket and a prefix is decided by itself.
+    private static var decisionCountMax: Int { 100 }
+
+    private let service: MetadataService<Engine>
+    private let context: GRPCContext
+    private let names: Set<String>
+    private let prefixes: [[UInt8]]
+    private let kinds: Set<RPCChange.Kind>
+
+    /// What admitted the caller to each bucket; also to one that has gone since, whose last changes may still be to tell.
+    private var requests: [BucketID: S3Request] = [:]
+    // What the last decision rests on.
+    private var buckets: [String: BucketInfo] = [:]
+    private var accessVersion: CommitPosition?
+    private var decided = ContinuousClock.now
+    private(set) var missingBucket: S3Error?
+
+    init(_ message: RPCWatchRequest, _ context: GRPCContext, _ service: MetadataService<Engine>) throws(S3Error) {
+        (self.service, self.context) = (service, context)
+        guard (1...Self.decisionCountMax).contains(message.buckets.count * max(1, message.prefixes.count)) else {
+            throw .invalid("buckets times prefixes must be 1 to \(Self.decisionCountMax)")
         }
-        return buckets
+        names = Set(message.buckets)
+        prefixes = message.prefixes.isEmpty ? [[]] : message.prefixes.map { Array($0.utf8) }
+        kinds = Set(message.kinds)
+        guard kinds.isSubset(of: ChangeRecord.Kind.allCases.map(RPCChange.Kind.init)) else {
+            throw .invalid("a kind is unknown")
+        }
+    }
+
+    /// Whether the last decision holds for the newest state of this node.
+    var isAdmitted: Bool {
+        decided.millisecondsAgo < Self.decisionMilliseconds && service.engine.accessRecords.version == accessVersion
+            && names.allSatisfy { service.engine.bucketAtHand($0) == buckets[$0] }
+    }
+
+    /// Decides by the newest state, and by the time of now.
+    mutating func admit() async throws(S3Error) {
+        let (engine, access) = (service.engine, service.access)
+        (accessVersion, buckets) = (engine.accessRecords.version, [:])
+        let caller = try await service.newestCaller(context)
+        for name in names {
+            do throws(S3Error) {
+                for prefix in prefixes {
+                    let asked = S3Request(
+                        .listObjectVersions, by: caller, bucket: name,
+                        query: [("prefix", String(decoding: prefix, as: UTF8.self))])
+                    let (info, request) = try await access.repeating(try await access.decidedAgain(asked)) {
+                        request throws(S3Error) in
+                        let bucket = try request.bucketReference()
+                        return try await request.answering { () async throws(MetadataError) in
+                            (try await engine.getBucket(bucket, read: .eventual), request)
+                        }
+                    }
+                    // If the bucket changes between two prefixes, all are decided once more.
+                    if buckets[name] == nil { buckets[name] = info }
+                    guard buckets[name]?.id == info.id else { throw .accessChanged }
+                    if prefix == prefixes.last { requests[info.id] = request }
+                }
+            } catch {
+                guard error.code == "NoSuchBucket" else { throw error }
+                missingBucket = error
+            }
+        }
+        // The client goes on with another call, which knows the present buckets alone.
+        guard requests.count <= 10 * Self.decisionCountMax else { throw .accessChanged }
+        decided = .now
+    }
+
+    func sight(of record: ChangeRecord) throws(GRPCStatus) -> EncodedChanges.Sight {
+        guard let place = requests.index(forKey: record.bucketID), kinds.isEmpty || kinds.contains(RPCChange.Kind(record.kind)),
+            prefixes.contains(where: { record.key.starts(with: $0) })
+        else { return .nothing }
+        if record.tags.isEmpty { return .whole }
+        do throws(S3Error) {
+            return try service.access.mayReadTags(of: record.key, nil, by: requests.values[place]) ? .whole : .withoutTags
+        } catch { throw GRPCStatus(error) }
     }
 }
 

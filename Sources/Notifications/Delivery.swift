@@ -15,7 +15,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     private let target: any EventTarget
     private let notifier: Notifier<Engine>
-    private var rules = BucketRules()
+    private var rules = Subscriptions()
     /// 0: there has been no change yet.
     private var history: UInt64
     /// All up to here is done. Nil: all of the history is still to do.
@@ -158,7 +158,9 @@ struct Delivery<Engine: CoordinatedEngine> {
         if let savedAt, savedAt.duration(to: .now) < pause { return }
         savedAt = .now
         // If it fails, it is tried again. Until then a change of the leader repeats more.
-        do throws(MetadataError) { try await engine.setCursor(SetCursor(name: cursorName, position: position)) } catch { return }
+        do throws(MetadataError) { try await engine.setCursor(SetCursor(name: cursorName, position: position)) } catch {
+            return
+        }
         (saved, hasDelivered) = (position, false)
     }
 

@@ -30,7 +30,8 @@ extension MetadataError {
             case .unavailable: .unavailable
             // The library's calls name neither rights, nor uploads in parts, nor moments of the past.
             case .accessDenied, .accessChanged, .noSuchUpload, .invalidPart, .invalidPartOrder, .entityTooSmall,
-                .checksumMismatch, .idempotencyMismatch, .pastUnknown, .rolledBack, .notImplemented, .invalidArgument, .invalidKey:
+                .checksumMismatch, .idempotencyMismatch, .pastUnknown, .rolledBack, .notImplemented, .invalidArgument,
+                .invalidKey:
                 .invalidArgument
             }
         self.init(code, error.detail, stepIndex: stepIndex)

@@ -113,10 +113,13 @@ package struct S3Request: Sendable {
         self.write = write
     }
 
+    /// False: the caller is a root user, and the bucket has no documents.
+    var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
+
     /// Whoever is admitted by documents or access records is held to the newest ones, on a node that is cut off, too.
     package mutating func admit(_ right: BucketRight) {
         self.right = right
-        guard right.documents != nil || identity.recorded != nil else { return }
+        guard isDecidedByPolicies else { return }
         read.consistency = .linearizable
         write = .strong
     }

@@ -90,6 +90,7 @@ package struct WebRequest: Sendable {
 
     /// BoringSSL's errors have no codes here, and name lines of its sources.
     private static func meaning(of error: any Error) -> String {
+        if let failure = (error as? NIOConnectionError)?.connectionErrors.first { return "\(failure.error)" }
         if error is NIOHTTPObjectAggregatorError { return "its answer is too long" }
         return "\(error)".contains("CERTIFICATE_VERIFY_FAILED") ? "its certificate is not trusted" : "\(error)"
     }

@@ -10,6 +10,9 @@ struct AccessOptions: ParsableArguments {
     var account: String?
 
     @OptionGroup var connection: ConnectionOptions
+
+    /// For a command that is suggested next.
+    var accountArgument: String { account.map { " --account '\($0)'" } ?? "" }
 }
 
 /// A subcommand about users, groups, keys, policies or roles.

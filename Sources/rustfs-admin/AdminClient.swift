@@ -91,7 +91,7 @@ struct AdminClient: Sendable {
                 }
                 .connect(host: endpoint.host, port: endpoint.port).get()
         } catch {
-            let reason = "cannot be reached: \(error)"
+            let reason = "cannot be reached: \((error as? NIOConnectionError)?.connectionErrors.first?.error ?? error)"
             promise.succeed(.notSent(reason))
             return .notSent(reason)
         }

@@ -15,14 +15,14 @@ struct ChangeRequests: ChangeFeed {
         if let token {
             guard let place = FeedPosition(token) else { throw .malformed("The parameter 'after' is no position.") }
             (request.after, request.history) = (place.position, place.history)
-            // Another node may have answered before, which was further.
-            request.read = ReadOptions(.eventual, minimumIndex: place.position.index)
         }
         do throws(MetadataError) {
             if token == nil, !fromOldest {
                 request.after = CommitPosition(index: try await engine.view(.linearizable).applied.index, offset: .max)
                 // Of one that is gone there are only old changes.
-                if let bucket { _ = try await engine.getBucket(BucketReference(name: bucket, requiredOwner: nil), read: .eventual) }
+                if let bucket {
+                    _ = try await engine.getBucket(BucketReference(name: bucket, requiredOwner: nil), read: .eventual)
+                }
             }
             var page = try await engine.listChanges(request)
             if page.changes.isEmpty, page.isLast, waitMilliseconds > 0 {
@@ -35,6 +35,7 @@ struct ChangeRequests: ChangeFeed {
             switch error.code {
             case .changesExpired: throw AdminError(.gone, "ChangesExpired", error.detail)
             case .noSuchBucket: throw AdminError(.notFound, "NoSuchBucket", "There is no bucket of that name.")
+            case .invalidArgument: throw .malformed("The parameter 'after' is no position: \(error.detail).")
             case .historyChanged: throw AdminError(.gone, "HistoryChanged", error.detail)
             default:
                 throw AdminError(

@@ -262,7 +262,7 @@ extension Node {
         let health = GRPCHealth(["": .serving, MetadataService<Metadata.LocalMetadataEngine>.name: .serving])
         let server = GRPCServer(
             configuration: grpc,
-            services: [MetadataService(backend.s3Handler).service, health.service]
+            services: [try MetadataService(backend.s3Handler).service(), health.service]
                 + (try GRPCReflection(descriptorSets: [MetadataProtos.descriptorSet]).serviceList),
             eventLoopGroup: loops, logger: logger)
         self.server.metrics.registerGRPCServer { server.statistics }

@@ -48,7 +48,7 @@ def denied(call):
 
 def test_a_user_with_a_key_does_what_its_policies_allow(admin, server, s3, bucket, tmp_path):
     s3.put_object(Bucket=bucket, Key="k", Body=b"body")
-    assert "User carol is there." in admin("user", "create", "carol")
+    assert "User carol was created." in admin("user", "create", "carol")
     lines = admin("key", "create", "--user", "carol").splitlines()
     assert [line.split(": ")[0] for line in lines] == ["Access key", "Secret key"]
     carol = make_client(server, tuple(line.split(": ")[1] for line in lines))
@@ -200,7 +200,7 @@ def test_users_begin_anew_when_the_master_key_is_lost(own_server):
 
 
 def test_other_accounts_have_users_of_their_own(admin):
-    admin("user", "create", "ivan", "--account", "bob")
+    assert "key create --user ivan --account 'bob'" in admin("user", "create", "ivan", "--account", "bob")
     assert "ivan" in admin("user", "list", "--account", "bob") and "ivan" not in admin("user", "list")
     assert "NoSuchAccount" in admin("user", "list", "--account", "nobody", code=1)
     admin("user", "delete", "ivan", "--account", "bob")

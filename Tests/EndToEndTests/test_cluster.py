@@ -11,10 +11,12 @@ import subprocess
 import threading
 import time
 
+import grpc
 import pytest
 
 from support.bulk import put_many
 from support.cluster import BINARY, ENVIRONMENT, ROOT, Cluster, free_port_row, free_ports, wait_until
+from support.rpc import Store
 
 BUCKET = "cluster"
 REQUEST_TIMEOUT_MILLISECONDS = 2500
@@ -46,6 +48,7 @@ def far_behind(workspace):
         leader = instance.wait_for_leader()
         late, other = [node for node in instance.nodes if node is not leader]
         assert put(other, "first").status == 200
+        instance.position_of_late = list(Store(late.grpc_address).ListObjects(bucket=BUCKET))[-1].position
         assert late.stop() == 0
         body = os.urandom(LATE_BYTES)
         put_many(other.s3_port, BUCKET, [f"late/{number}" for number in range(LATE_COUNT)], body)
@@ -432,6 +435,28 @@ def test_a_single_node_becomes_a_cluster_in_place(own_cluster):
 # Snapshots.
 
 
+def test_the_raft_loop_applies_small_writes_itself(cluster):
+    leader = cluster.wait_for_leader()
+
+    def count():
+        lines = leader.admin("/metrics", timeout=30)[1].splitlines()
+        return sum(float(line.split()[1]) for line in lines if line.startswith("rustfs_metadata_apply_inline_total "))
+
+    before = count()
+    wait_until(lambda: put(leader, "inline").status == 200 and count() >= before + 10, 30, "ten batches that are applied inline")
+
+
+def changes_up_to(key, node, position):
+    store, told = Store(node.grpc_address), []
+    # The channel may remember that the node was down.
+    grpc.channel_ready_future(store.channel).result(60)
+    watch = store.Watch(buckets=[BUCKET], after=position)
+    while not told or told[-1].key != key:
+        told += next(watch).changes
+    watch.cancel()
+    return told
+
+
 def test_a_node_that_is_far_behind_catches_up_by_a_snapshot(far_behind):
     cluster, late, body = far_behind
     others = [node for node in cluster.nodes if node is not late]
@@ -443,6 +468,11 @@ def test_a_node_that_is_far_behind_catches_up_by_a_snapshot(far_behind):
     wait_until(lambda: "A snapshot is the state now" in late.log(), 60, "a snapshot was installed")
     cluster.wait_until_equal()
     assert get(late, f"late/{LATE_COUNT - 1}").body == body and get(late, "first").status == 200
+    # A watch goes on there without a gap, though the node has never applied those entries.
+    assert put(late, "last").status == 200
+    told = [changes_up_to("last", node, cluster.position_of_late) for node in (late, others[0])]
+    assert told[0] == told[1]
+    assert {change.key for change in told[0]} == {f"late/{number}" for number in range(LATE_COUNT)} | {"last"}
     # It stays what it is after a restart.
     late.kill()
     late.start()

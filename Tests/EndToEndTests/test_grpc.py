@@ -8,6 +8,7 @@ import random
 import grpc
 import pytest
 
+from support import backups
 from support.clients import error_of
 from support.cluster import wait_until
 from support.rpc import Store, failure, messages
@@ -126,6 +127,50 @@ def test_a_transaction_does_all_or_nothing(store, bucket):
     assert [each.key for page in store.ListObjects(bucket=bucket) for each in page.objects] == ["new"]
 
 
+def test_limits_of_messages(server, store, bucket):
+    def refusal(call):
+        """The status, and whether it has details."""
+        error = pytest.raises(grpc.RpcError, call).value
+        return error.code().name, "grpc-status-details-bin" in dict(error.trailing_metadata())
+
+    nobody = Store(server.grpc_address)
+    nobody.metadata = []
+    for call in (
+        lambda: nobody.Commit(operations=[{}] * 10_101),
+        lambda: nobody.Commit(operations=[messages.Operation(check={"tags": [{}] * 1000})] * 101),
+        lambda: nobody.PutObject(**put(bucket, "k", user_metadata={str(number): "" for number in range(10_101)})),
+        lambda: nobody.GetObject(bucket=bucket, key="k" * 32_769),
+        lambda: next(nobody.Watch(kinds=[1] * 10_101)),
+        lambda: nobody.UploadObject(stream=iter([messages.UploadObjectRequest(object={"key": "k" * 32_769})])),
+    ):
+        assert refusal(call) == ("INVALID_ARGUMENT", False)
+    assert refusal(lambda: nobody.GetObject(bucket=bucket, key="k" * 32_768)) == ("UNAUTHENTICATED", True)
+    assert refusal(lambda: store.Commit(operations=[{"put": put(bucket, "k", bytes(100_000))}] * 1000)) == ("RESOURCE_EXHAUSTED", False)
+    for call in (
+        lambda: store.Commit(operations=[{"put": put(bucket, "k")}] * 10_000),
+        lambda: store.Commit(operations=[{"put": external(bucket, "k", bytes(65 << 10))}]),
+        lambda: store.PutObject(**put(bucket, "k", if_match=["0" * 32] * 17)),
+    ):
+        assert refusal(call) == ("INVALID_ARGUMENT", True)
+    assert not next(store.ListObjects(bucket=bucket)).objects
+    etag = store.Commit(operations=[{"put": external(bucket, "k", bytes(64 << 10))}]).results[0].put.etag
+    store.PutObject(**put(bucket, "k", if_match=["0" * 32] * 15 + [etag]))
+
+
+def test_sizes_whose_sum_overflows_are_backed_up(own_cluster, tmp_path):
+    node = own_cluster(1).start().nodes[0]
+    store = Store(node.grpc_address)
+    for name in ("huge-1", "huge-2"):
+        store.CreateBucket(bucket=name)
+        for batch in range(33):
+            store.Commit(operations=[{"put": external(name, f"{batch}-{number}", b"x", 1 << 48)} for number in range(1000)])
+    backups.create(node, tmp_path / "huge.snap")
+    backups.inspect(tmp_path / "huge.snap")
+    restored = backups.restore(tmp_path / "huge.snap", tmp_path / "restored")
+    assert restored.returncode == 0, restored.stderr
+    assert node.admin("/metrics", timeout=30)[0] == 200
+
+
 def test_list_then_watch_misses_nothing(store, bucket):
     keys = sorted(f"k/{number}" for number in range(2300))
     for start in range(0, len(keys), 500):
@@ -140,7 +185,7 @@ def test_list_then_watch_misses_nothing(store, bucket):
     store.DeleteObject(bucket=bucket, key=keys[0])
     store.PutObject(**put(bucket, "other", b"x"))
     store.PutObject(**put(bucket, keys[1], b"new"))
-    watch = store.Watch(after=pages[-1].position, buckets=[bucket], prefix="k/", progress_interval_ms=200)
+    watch = store.Watch(after=pages[-1].position, buckets=[bucket], prefixes=["k/"], progress_interval_ms=200)
     changes = list(itertools.islice((change for answer in watch for change in answer.changes), 2))
     assert [(change.kind, change.key, change.size) for change in changes] == [
         (messages.Change.OBJECT_DELETED, keys[0], 0), (messages.Change.OBJECT_CREATED, keys[1], 3)]
@@ -165,7 +210,7 @@ def test_many_watchers_are_told_the_same(store, bucket):
 
     def follow(position):
         told = []
-        watch = store.Watch(after=position, buckets=[bucket], prefix="k")
+        watch = store.Watch(after=position, buckets=[bucket], prefixes=["k"])
         for answer in watch:
             told += [(change.position.index, change.position.offset, change.key) for change in answer.changes]
             if told and told[-1][2] == "k-last":
@@ -232,7 +277,7 @@ def test_who_may_do_what(server, store, s3, iam, user, bucket):  # noqa: F811
     assert failure(lambda: reader.Commit(operations=mixed)) == ("PERMISSION_DENIED", "AccessDenied", 1)
     assert "open/d" not in [each["Key"] for each in s3.list_objects_v2(Bucket=bucket)["Contents"]]
     # A watch ends soon after the right to it.
-    watch = reader.Watch(buckets=[bucket], prefix="open/", progress_interval_ms=100)
+    watch = reader.Watch(buckets=[bucket], prefixes=["open/"], progress_interval_ms=100)
     next(watch)
     iam.delete_user_policy(UserName=name, PolicyName="p")
     assert failure(lambda: list(watch)) == denied

@@ -12,6 +12,7 @@ import requests
 from support.clients import REGION, error_of, make_client
 from support.cluster import wait_until
 from support.light import LightClient
+from support.rpc import Store, failure
 from support.server import USERS
 
 
@@ -150,6 +151,25 @@ def test_a_role_and_its_sessions(server, s3, iam, user, bucket):
     assert error_of(lambda: whole.get_object(Bucket=bucket, Key="b/1"))[1] == "InvalidToken"
 
 
+def test_a_session_of_another_cluster_is_refused(server, own_server):
+    """Both have the same root user and the same role."""
+    sessions = []
+    for each in (server, own_server.start()):
+        iam = api(each, "iam")
+        arn = iam.create_user(UserName="twin")["User"]["Arn"]
+        key = iam.create_access_key(UserName="twin")["AccessKey"]
+        trust = policy({"Effect": "Allow", "Principal": {"AWS": arn}, "Action": "sts:AssumeRole"})
+        role = iam.create_role(RoleName="twin", AssumeRolePolicyDocument=trust)["Role"]
+        iam.attach_role_policy(RoleName="twin", PolicyArn="arn:aws:iam::aws:policy/readwrite")
+        sts = api(each, "sts", (key["AccessKeyId"], key["SecretAccessKey"]))
+        sessions.append(sts.assume_role(RoleArn=role["Arn"], RoleSessionName="twin")["Credentials"])
+        session_client(each, sessions[-1]).list_buckets()
+    for each, foreign in zip((own_server, server), sessions):
+        assert error_of(session_client(each, foreign).list_buckets)[1] == "InvalidToken"
+        store = Store(each.grpc_address, (foreign["AccessKeyId"], foreign["SecretAccessKey"]), foreign["SessionToken"])
+        assert failure(store.ListBuckets)[:2] == ("UNAUTHENTICATED", "InvalidToken")
+
+
 # Everything that S3 has, by a key that may read one prefix.
 
 
@@ -166,15 +186,17 @@ def sample(shape, names):
     return {"string": text, "blob": b"x", "boolean": True, "timestamp": 0}.get(shape.type_name, 1)
 
 
-def test_a_key_for_one_prefix_does_nothing_else(server, s3, iam, user, bucket):
+@pytest.mark.parametrize("target, source, version", [("closed", "open", None), ("open", "closed", None), ("open", "closed", "null")])
+def test_a_key_for_one_prefix_does_nothing_else(server, s3, iam, user, bucket, target, source, version):
     name, keys = user
     iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=policy(
         allow("s3:GetObject", f"{bucket}/open/*"),
         allow("s3:ListBucket", bucket, Condition={"StringLike": {"s3:prefix": ["open/*"]}})))
     for key in ("open/a", "closed/a"):
         s3.put_object(Bucket=bucket, Key=key, Body=b"body", Tagging="a=b")
-    upload = s3.create_multipart_upload(Bucket=bucket, Key="closed/b")["UploadId"]
-    part = s3.upload_part(Bucket=bucket, Key="closed/b", UploadId=upload, PartNumber=1, Body=b"x")["ETag"]
+    unfinished = f"{target}/b"
+    upload = s3.create_multipart_upload(Bucket=bucket, Key=unfinished)["UploadId"]
+    part = s3.upload_part(Bucket=bucket, Key=unfinished, UploadId=upload, PartNumber=1, Body=b"x")["ETag"]
     reader = make_client(server, keys)
     assert reader.get_object(Bucket=bucket, Key="open/a")["Body"].read() == b"body"
     assert reader.head_object(Bucket=bucket, Key="open/a")["ContentLength"] == 4
@@ -186,22 +208,25 @@ def test_a_key_for_one_prefix_does_nothing_else(server, s3, iam, user, bucket):
 
     before = state()
     names = {
-        "Bucket": bucket, "Key": "closed/a", "UploadId": upload, "CopySource": f"{bucket}/open/a", "PartNumber": 1,
+        "Bucket": bucket, "Key": f"{target}/a", "UploadId": upload, "CopySource": f"{bucket}/{source}/a", "PartNumber": 1,
         "Delete": {"Objects": [{"Key": "closed/a"}, {"Key": "open/a"}]}, "Policy": policy(allow("s3:*", bucket, Principal="*")),
     }
     more = {
-        "CompleteMultipartUpload": {"MultipartUpload": {"Parts": [{"ETag": part, "PartNumber": 1}]}, "Key": "closed/b"},
-        "UploadPart": {"Key": "closed/b", "Body": b"y"}, "UploadPartCopy": {"Key": "closed/b"}, "PutObject": {"Body": b"x"},
-        "AbortMultipartUpload": {"Key": "closed/b"}, "ListParts": {"Key": "closed/b"}, "CreateBucket": {"Bucket": f"{bucket}-x"},
+        "CompleteMultipartUpload": {"MultipartUpload": {"Parts": [{"ETag": part, "PartNumber": 1}]}, "Key": unfinished},
+        "UploadPart": {"Key": unfinished, "Body": b"y"}, "UploadPartCopy": {"Key": unfinished}, "PutObject": {"Body": b"x"},
+        "AbortMultipartUpload": {"Key": unfinished}, "ListParts": {"Key": unfinished}, "CreateBucket": {"Bucket": f"{bucket}-x"},
     }
     # They go to other hosts, or have no request of their own.
     elsewhere = {"WriteGetObjectResponse", "CreateSession", "ListDirectoryBuckets", "SelectObjectContent"}
     model, answers = reader.meta.service_model, {}
+    reads = {"GetObject", "HeadObject", "GetObjectAttributes"} if target == "open" and not version else set()
     for operation in model.operation_names:
-        if operation in elsewhere:
+        if operation in elsewhere | reads:
             continue
         shape = model.operation_model(operation).input_shape
         arguments = {**(sample(shape, names) if shape else {}), **more.get(operation, {})}
+        if version and shape and "VersionId" in shape.members:
+            arguments["VersionId"] = version
         method = next(method for method, name in reader.meta.method_to_api_mapping.items() if name == operation)
         try:
             answer = getattr(reader, method)(**arguments)

@@ -102,7 +102,7 @@ def test_what_cannot_be_answered_is_refused(cluster):
     enabled = s3.put_bucket_versioning(Bucket="refused", VersioningConfiguration={"Status": "Enabled"})
     for moment in (before, unversioned, index_of(enabled) - 1):
         status, code, response = listing(moment)
-        assert (status, code) == (409, "InvalidBucketState") and "It can be looked back at to 20" in response["Error"]["Message"]
+        assert (status, code) == (409, "InvalidBucketState") and "The earliest time that can be read is 20" in response["Error"]["Message"]
     for moment in ("2999-01-01T00:00:00Z", "yesterday", index_of(enabled) + 1_000_000):
         assert listing(moment)[:2] == (400, "InvalidArgument")
     looking = client(node, as_of=now())
@@ -264,7 +264,7 @@ def test_grpc_looks_back(cluster):
     assert [each.key for page in store.ListObjects(bucket="grpc-past", read=read) for each in page.objects] == ["large", "renamed"]
 
     for moment, expected in (
-        (messages.Moment(), ("INVALID_ARGUMENT", "InvalidArgument")), (messages.Moment(index=1), ("ABORTED", "InvalidBucketState")),
+        (messages.Moment(), ("INVALID_ARGUMENT", "InvalidArgument")), (messages.Moment(index=1), ("FAILED_PRECONDITION", "InvalidBucketState")),
         (messages.Moment(index=latest + 1_000_000), ("INVALID_ARGUMENT", "InvalidArgument")),
         (messages.Moment(time_ms=time.time_ns() // 1_000_000 + 600_000), ("INVALID_ARGUMENT", "InvalidArgument")),
     ):
@@ -275,5 +275,5 @@ def test_grpc_looks_back(cluster):
     # What a write without versioning has replaced is not known, and so neither is the list.
     s3.put_bucket_versioning(Bucket="grpc-past", VersioningConfiguration={"Status": "Suspended"})
     s3.put_object(Bucket="grpc-past", Key="null", Body=b"")
-    unknown = ("ABORTED", "InvalidBucketState", None)
+    unknown = ("FAILED_PRECONDITION", "InvalidBucketState", None)
     assert failure(lambda: list(store.ListObjects(bucket="grpc-past", as_of=moments[0]))) == unknown

@@ -106,7 +106,9 @@ def test_a_configuration_is_kept_checked_and_followed(notifying, receiver):
     assert error_of(lambda: configure(s3, BUCKET, notify("s3:ObjectRestore:*")))[:2] == (400, "InvalidArgument")
     assert error_of(lambda: configure(make_client(server, "bob"), BUCKET, wanted))[:2] == (403, "AccessDenied")
     receiver.is_failing = True
-    assert error_of(lambda: configure(s3, BUCKET, wanted))[:2] == (400, "InvalidArgument")
+    status, code, response = error_of(lambda: configure(s3, BUCKET, wanted))
+    assert (status, code) == (400, "InvalidArgument")
+    assert response["Error"]["Message"].endswith(f"{ARN}: {response['Error']['ArgumentValue']}")
     assert "QueueConfigurations" not in s3.get_bucket_notification_configuration(Bucket=BUCKET)
     configure(s3, BUCKET, wanted, SkipDestinationValidation=True)
     assert "QueueConfigurations" in s3.get_bucket_notification_configuration(Bucket=BUCKET)

@@ -22,8 +22,8 @@ from support.server import ROOT, USERS
 from test_process import make_certificate, start_with_tls
 
 from rustfs_metadata import (  # isort: skip  (support.rpc has found it)
-    Attributes, ChangeKind, Client, Eventual, ExternalBody, HistoryChanged, InvalidRequest, InvalidState, NotFound, OutcomeUnknown,
-    Position, PreconditionFailed, Unauthenticated, Unavailable, _nodes)
+    Attributes, ChangeKind, ChangesExpired, Client, Eventual, ExternalBody, HistoryChanged, InvalidRequest, InvalidState, NotFound,
+    OutcomeUnknown, Part, Position, PreconditionFailed, Unauthenticated, Unavailable, Versioning, WriteConsistency, _nodes)
 
 
 def connect(*servers, keys=USERS["root"], **options):
@@ -88,6 +88,8 @@ def test_errors_say_what_was_decided(server, client, bucket):
     assert wrong.value.code == "SignatureDoesNotMatch" and "guessed" not in str(wrong.value)
     with pytest.raises(InvalidRequest):
         client.create_bucket("No")
+    with pytest.raises(InvalidRequest):
+        client.put_object(bucket, "k" * 40_000, b"")
     with pytest.raises(HistoryChanged):
         client.watch(bucket, after=Position(1, 1, 0))
     with pytest.raises(ValueError):
@@ -161,6 +163,142 @@ def test_a_source_that_fails_stores_nothing(client, bucket):
         client.head_object(bucket, "k")
 
 
+def test_a_listing_has_no_position_before_its_end(client, bucket):
+    client.put_object(bucket, "k", b"")
+    for list_all in (client.list_objects, client.list_object_versions):
+        listing = list_all(bucket)
+        for _ in range(2):
+            with pytest.raises(RuntimeError, match="read to its end"):
+                listing.position
+            next(listing, None)
+        assert listing.position.index > 0
+
+
+def test_other_names(client, bucket):
+    first, second = client.put_object(bucket, "a", b"1"), client.put_object(bucket, "old/b", b"2")
+    for wrong in ({"if_absent": True}, {"if_match": first.etag}, {"source_if_match": second.etag}):
+        with pytest.raises(PreconditionFailed):
+            client.rename_object(bucket, "a", "old/b", **wrong)
+    assert client.rename_object(bucket, "a", "old/b", if_match=second.etag, source_if_match=first.etag).etag == first.etag
+    client.put_object(bucket, "new/b", b"3")
+    with pytest.raises(PreconditionFailed):
+        client.rename_prefix(bucket, "old/", "new/", if_absent=True)
+    assert client.rename_prefix(bucket, "old/", "new/").count == 1
+    assert [(each.key, each.etag) for each in client.list_objects(bucket)] == [("new/b", first.etag)]
+
+
+def test_versions_and_the_past(client, bucket):
+    client.set_bucket_versioning(bucket, Versioning.ENABLED)
+    body = bytes(200_000)
+    first = client.put_object(bucket, "a/k", body)
+    with client.watch(bucket) as watch:
+        index = watch.position.index
+    wait_until(lambda: time.time() > first.modified.timestamp() + 0.01, 10, "a later time")
+    marker = client.delete_object(bucket, "a/k")
+    with client.transaction() as t:
+        for _ in range(1000):
+            t.put_object(bucket, "b", b"")
+    for moment in (index, first.modified):
+        assert client.get_object(bucket, "a/k", as_of=moment).data == body
+        assert client.head_object(bucket, "a/k", as_of=moment).version_id == first.version_id
+        listing = client.list_objects(bucket, as_of=moment)
+        assert [each.key for each in listing] == ["a/k"]
+        with pytest.raises(RuntimeError):
+            listing.position
+    # The first page ends among the versions of a key.
+    versions = list(client.list_object_versions(bucket))
+    assert [each.version_id for each in versions] == [each.version_id for each in (marker, first, *t.results[::-1])]
+    assert [(each.is_delete_marker, each.etag, each.size) for each in versions[:2]] == [(True, "", 0), (False, first.etag, len(body))]
+    assert [place for place, each in enumerate(versions) if each.is_latest] == [0, 2]
+    assert list(client.list_object_versions(bucket, prefix="a")) == versions[:2]
+    assert list(client.list_object_versions(bucket, start_after="a/k", limit=3)) == versions[2:5]
+    folders = client.list_object_versions(bucket, delimiter="/", limit=2)
+    assert (list(folders), folders.common_prefixes) == (versions[2:3], ["a/"])
+
+
+def test_multipart_uploads_are_those_of_s3(client, s3, bucket):
+    given, body = Attributes(content_type="a/b", tags={"x": "y"}), random.Random(4).randbytes(5 << 20)
+    upload = client.create_multipart_upload(bucket, "k", attributes=given)
+    small = client.upload_part(upload, 1, b"small")
+    last = Part(7, s3.upload_part(Bucket=bucket, Key="k", UploadId=upload.upload_id, PartNumber=7, Body=b"end")["ETag"].strip('"'), 3)
+    for wrong, code in (([small, last], "EntityTooSmall"), ([Part(1, "x")], "InvalidPart"), ([Part(65_537, small.etag)], "InvalidArgument")):
+        with pytest.raises(InvalidRequest, match=code):
+            client.complete_multipart_upload(upload, wrong)
+    for number in (0, 10_001):
+        with pytest.raises(InvalidRequest):
+            client.upload_part(upload, number, b"")
+    parts = [client.upload_part(upload, 1, io.BytesIO(body)), last]
+    assert client.list_parts(upload) == parts
+    client.put_object(bucket, "k", b"")
+    with pytest.raises(PreconditionFailed):
+        client.complete_multipart_upload(upload, parts, if_absent=True)
+    etag = client.complete_multipart_upload(upload, parts).etag
+    assert etag.endswith("-2") and client.complete_multipart_upload(upload, parts).etag == etag
+    found = client.get_object(bucket, "k")
+    assert (found.data, found.info.attributes) == (body + b"end", given)
+    with pytest.raises(NotFound):
+        client.list_parts(upload)
+
+
+def test_more_uploads_and_parts_than_a_page_has(client, bucket):
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        uploads = list(pool.map(lambda _: client.create_multipart_upload(bucket, "k"), range(1002)))
+        listed = [each.upload for each in client.list_multipart_uploads(bucket)]
+        assert len(listed) == 1002 and set(listed) == set(uploads)
+        assert list(client.list_multipart_uploads(bucket, prefix="other")) == []
+        parts = list(pool.map(lambda number: client.upload_part(uploads[0], number, b"x"), range(1, 1003)))
+        assert client.list_parts(uploads[0]) == parts
+        list(pool.map(client.abort_multipart_upload, uploads))
+    assert list(client.list_multipart_uploads(bucket)) == []
+
+
+def test_attributes_are_replaced_and_bytes_stay(client, bucket):
+    def replace(etag, **attributes):
+        with client.transaction() as t:
+            t.set_attributes(bucket, "k", Attributes(**attributes), etag=etag)
+
+    for body in (b"1", bytes(200_000), ExternalBody(b"far", 7, "ab" * 16)):
+        etag = client.put_object(bucket, "k", body, attributes=Attributes(user_metadata={"a": "b"}, tags={"x": "y"})).etag
+        replace(etag, content_type="a/b")
+        found = client.get_object(bucket, "k")
+        assert (found.body, found.info.attributes) == (body, Attributes(content_type="a/b", tags={"x": "y"}))
+    with pytest.raises(PreconditionFailed):
+        replace("0" * 32)
+    with pytest.raises(InvalidRequest):
+        replace(etag, tags={"x": "z"})
+    client.set_bucket_versioning(bucket, Versioning.ENABLED)
+    with pytest.raises((InvalidRequest, InvalidState, PreconditionFailed)):
+        replace(etag)
+
+
+def test_a_watch_of_some_prefixes_and_kinds(client, bucket):
+    wanted = {"prefixes": ["a/", "a/1", "c/"], "kinds": [ChangeKind.OBJECT_DELETED]}
+    live = client.watch(bucket, **wanted)
+    for key in ("a/1", "b/1", "c/1"):
+        client.put_object(bucket, key, b"")
+        client.delete_object(bucket, key)
+    for watch in (live, client.watch(bucket, after=live.position, **wanted)):
+        with watch:
+            told = [(change.kind, change.key) for change in itertools.islice(watch, 2)]
+        assert told == [(ChangeKind.OBJECT_DELETED, "a/1"), (ChangeKind.OBJECT_DELETED, "c/1")]
+    for wrong in ({"prefixes": map(str, range(101))}, {"kinds": [ChangeKind.UNKNOWN]}):
+        with pytest.raises(InvalidRequest):
+            client.watch(bucket, **wrong)
+
+
+def test_eventual_writes_and_the_oldest_change(cluster):
+    with connect(cluster.wait_for_leader()) as client:
+        client.create_bucket("feed")
+        client.put_object("feed", "k", b"1", write=WriteConsistency.EVENTUAL)
+        client.delete_object("feed", "k", write=WriteConsistency.EVENTUAL)
+        told = list(itertools.islice(client.watch("feed", from_oldest=True), 3))
+        assert [change.kind.value for change in told] == ["bucket-created", "object-created", "object-deleted"]
+        # The feed of a cluster begins later than its log.
+        with pytest.raises(ChangesExpired) as expired:
+            client.watch("feed", after=Position(told[0].position.history, 0, 0))
+        assert expired.value.oldest_index == told[0].position.index
+
+
 def test_a_closed_watch_ends(client, bucket):
     watch, keys = client.watch(bucket), []
     before = watch.position
@@ -191,7 +329,7 @@ class Answering:
 
 def test_what_may_have_been_done_is_not_repeated(server, client, bucket):
     lost = Answering(grpc.StatusCode.UNAVAILABLE)
-    with pytest.raises(OutcomeUnknown), connect(lost, server) as astray:
+    with pytest.raises(OutcomeUnknown, match="^The write may have been done: "), connect(lost, server) as astray:
         astray.put_object(bucket, "k", b"x")
     assert list(client.list_objects(bucket)) == []
     # Reads are repeated, and so is what never left.
@@ -209,11 +347,12 @@ def test_nodes_die_during_a_watch_and_a_download(cluster):
     writer, reader = connect(*cluster.nodes), connect(*cluster.nodes[::-1])
     writer.create_bucket("feed")
     body = random.Random(2).randbytes(30_000_000)
-    writer.put_object("feed", "large", body)
+    writer.set_bucket_versioning("feed", Versioning.ENABLED)
+    large = writer.put_object("feed", "large", body)
     listing = reader.list_objects("feed")
     assert [entry.key for entry in listing] == ["large"]
     watch = reader.watch("feed", after=listing.position)
-    download = reader.download_object("feed", "large")
+    download = reader.download_object("feed", "large", as_of=large.applied_index)
     received = next(download)
     expected, told = [], []
     for number in range(90):
@@ -234,7 +373,7 @@ def test_nodes_die_during_a_watch_and_a_download(cluster):
     # The rest by another client, from the position that was kept.
     kept = Position.parse(str(watch.position))
     watch.close()
-    writer.delete_object("feed", "large")
+    writer.delete_object("feed", "large", version_id=large.version_id)
     with writer.watch("feed", after=kept) as watch:
         told += [change.key for change in itertools.takewhile(lambda change: change.kind is not ChangeKind.OBJECT_DELETED, watch)]
     assert told == expected

@@ -174,10 +174,14 @@ def test_an_object_of_somebody_else(server, s3, bob, owned):  # noqa: F811
     s3.put_object(Bucket=owned, Key="private", Body=b"body")
     s3.put_object(Bucket=owned, Key="open", Body=b"body", ACL="public-read")
     assert denied(lambda: bob.rename_object(Bucket=owned, Key="mine", RenameSource="private"))
+    # The object takes its list along, and Bob may not give it one yet.
+    assert denied(lambda: bob.rename_object(Bucket=owned, Key="mine", RenameSource="open"))
+    everyone = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
+    s3.put_object_acl(Bucket=owned, Key="open", GrantRead=everyone, GrantWriteACP=f'id="{other}"')
     bob.rename_object(Bucket=owned, Key="mine", RenameSource="open")
     listed = s3.get_object_acl(Bucket=owned, Key="mine")
     # It does not become theirs, and who could read it can do so still.
-    assert listed["Owner"]["ID"] == root and len(listed["Grants"]) == 2
+    assert listed["Owner"]["ID"] == root and len(listed["Grants"]) == 3
     assert raw(server, "GET", f"/{owned}/mine", sign=False).body == b"body"
     bob.put_object(Bucket=owned, Key="bobs", Body=b"bob's")
     assert denied(lambda: s3.rename_object(Bucket=owned, Key="ours", RenameSource="bobs"))

@@ -9,6 +9,7 @@ import types
 from support.admin import ADMIN_BINARY, ask, rustfs_admin
 from support.clients import make_client
 from support.cluster import wait_until
+from support.rpc import Store, failure
 
 
 def s3_client(node):
@@ -76,6 +77,24 @@ def test_every_change_once_and_in_order(own_cluster):
         watcher.end(len(expected))
         assert [(change["kind"], change.get("key")) for change in watcher.changes] == expected
         assert len({change["position"] for change in watcher.changes}) == len(expected)
+
+
+def test_a_position_that_no_node_has_told_is_refused_at_once(server, bucket, own_cluster):
+    # A node that waited for the index would outlast each request here.
+    cluster = own_cluster(replication={"request_timeout_ms": 60_000}).start()
+    s3_client(cluster.nodes[0]).create_bucket(Bucket=bucket)
+    single = types.SimpleNamespace(grpc_address=server.grpc_address, admin_port=int(server.admin_url.rpartition(":")[2]))
+    for node in (single, *cluster.nodes):
+        store = Store(node.grpc_address)
+        own = list(store.ListObjects(bucket=bucket))[-1].position.history
+        for history, by_grpc, by_http in (
+            (own, ("INVALID_ARGUMENT", "InvalidArgument"), (400, "MalformedRequest")),
+            (own ^ 2, ("OUT_OF_RANGE", "HistoryChanged"), (410, "HistoryChanged")),
+        ):
+            watch = store.Watch(buckets=[bucket], after={"history": history, "index": 10**12}, timeout=20)
+            assert failure(lambda: next(watch))[:2] == by_grpc
+            status, document = ask(node, "GET", f"/metadata/changes?after={history}-{10**12}-0", timeout=20)
+            assert (status, document["code"]) == by_http
 
 
 def test_the_command_follows(own_cluster):

@@ -12,7 +12,7 @@ struct MessageTests {
             position: CommitPosition(index: 0x1F, offset: 2),
             record: ChangeRecord(
                 .objectCreated, timestamp: 1_795_499_050_007, precedingByteCount: 0,
-                cause: ChangeCause(actor: "AIDA", means: .copy), bucket: "b", key: Array("a b/ü".utf8),
+                cause: ChangeCause(actor: "AIDA", means: .copy), bucket: "b", bucketID: BucketID(1), key: Array("a b/ü".utf8),
                 versionID: .version(CommitPosition(index: 0x1F, offset: 2)), size: 5, etag: ETag(high: 1, low: 2, partCount: 3))
         )
         let bucket = BucketInfo(

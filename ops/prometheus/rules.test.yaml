@@ -137,8 +137,27 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a has refused 120 S3 requests in ten minutes for their keys
-              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 authentication refused).
+              summary: Node a has refused 120 requests in ten minutes for their keys
+              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+  - name: wrong keys by gRPC count alone, and together with those by S3
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_grpc_calls_total{job="rustfs-metadata", instance="a", status="unauthenticated"}', values: '0+12x30'}
+      - {series: 'rustfs_metadata_grpc_calls_total{job="rustfs-metadata", instance="b", status="unauthenticated"}', values: '0+6x30'}
+      - {series: 'rustfs_metadata_s3_requests_total{job="rustfs-metadata", instance="b", error="InvalidAccessKeyId", operation="GetObject"}', values: '0+6x30'}
+      - {series: 'rustfs_metadata_grpc_calls_total{job="rustfs-metadata", instance="c", status="ok"}', values: '0+1000x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: MetadataWrongKeys
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
+            exp_annotations:
+              summary: Node a has refused 120 requests in ten minutes for their keys
+              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+          - exp_labels: {job: rustfs-metadata, instance: b, severity: warning}
+            exp_annotations:
+              summary: Node b has refused 120 requests in ten minutes for their keys
+              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
   - name: strangers knock at the port of the peers
     interval: 1m
     input_series:

@@ -105,12 +105,14 @@ groups:
 
       - alert: MetadataWrongKeys
         expr: >-
-          sum by (job, instance) (increase(rustfs_metadata_s3_requests_total{job="rustfs-metadata", error=~"InvalidAccessKeyId|InvalidClientTokenId|SignatureDoesNotMatch"}[10m])) > 100
+          sum by (job, instance) (
+          increase(rustfs_metadata_s3_requests_total{job="rustfs-metadata", error=~"InvalidAccessKeyId|InvalidClientTokenId|SignatureDoesNotMatch"}[10m])
+          or increase(rustfs_metadata_grpc_calls_total{job="rustfs-metadata", status="unauthenticated"}[10m])) > 100
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} has refused {{ $value | humanize }} S3 requests in ten minutes for their keys"
-          description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 authentication refused).
+          summary: "Node {{ $labels.instance }} has refused {{ $value | humanize }} requests in ten minutes for their keys"
+          description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
 
       - alert: MetadataPeerStrangers
         expr: increase(rustfs_metadata_peer_handshakes_failed_total{job="rustfs-metadata"}[10m]) > 20

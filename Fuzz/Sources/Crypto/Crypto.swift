@@ -49,8 +49,6 @@ package struct StandInDigest: Sendable, Sequence, Equatable {
     package func withUnsafeBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
         try bytes.withUnsafeBytes(body)
     }
-
-    package static func == (digest: StandInDigest, bytes: [UInt8]) -> Bool { digest.bytes == bytes }
 }
 
 package typealias SHA256 = StandInHash

@@ -21,8 +21,7 @@ package struct GRPCReflection: Sendable {
     ///     writes it. Health and reflection are known already.
     package init(descriptorSets: [String]) throws {
         for text in [GRPCServerProtos.descriptorSet] + descriptorSets {
-            guard let bytes = Data(base64Encoded: text) else { throw BinaryDecodingError.malformedProtobuf }
-            for file in try Google_Protobuf_FileDescriptorSet(serializedBytes: bytes).file { try add(file) }
+            for file in try Google_Protobuf_FileDescriptorSet(base64: text).file { try add(file) }
         }
     }
 

@@ -123,8 +123,11 @@ extension CoordinatedEngine {
     // MARK: Changes
 
     package func listChanges(_ request: ListChanges) async throws(MetadataError) -> ListChangesPage {
+        var view = try await view(request.read)
+        // A node that is further may have told the position. What the newest state does not have either is of no node of this cluster.
+        if let after = request.after, after.index > view.applied.index { view = try await self.view(.linearizable) }
         // It may pass over thousands that are not asked for.
-        try await readOnPool(try await view(request.read)) { reader throws(MetadataReadError) in
+        return try await readOnPool(view) { reader throws(MetadataReadError) in
             try reader.metadata.changes(request, upTo: reader.view.applied.index)
         }
     }
@@ -223,6 +226,24 @@ extension CoordinatedEngine {
             guard let next = page.nextStartAfter else { break }
             request.startAfter = next
         }
+        return try await feedPosition(of: view)
+    }
+
+    package func listAllVersions(
+        _ request: ListObjectVersions, _ body: (ListObjectVersionsPage) async -> Int
+    ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) {
+        let view = try await view(request.read)
+        var request = request
+        while request.maxKeys > 0 {
+            let page = try await listObjectVersions(request, in: view)
+            request.maxKeys = await body(page)
+            guard let next = page.next else { break }
+            (request.keyMarker, request.versionMarker) = (next.key, next.versionID)
+        }
+        return try await feedPosition(of: view)
+    }
+
+    private func feedPosition(of view: EngineView) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) {
         let history = try await read(in: view) { reader throws(MetadataReadError) in try reader.metadata.changeHistory() }
         return (history?.id ?? 0, CommitPosition(index: view.applied.index, offset: .max))
     }
@@ -230,7 +251,13 @@ extension CoordinatedEngine {
     package func listObjectVersions(
         _ request: ListObjectVersions
     ) async throws(MetadataError) -> ListObjectVersionsPage {
-        try await readOnPool(try await view(request.read)) { reader throws(MetadataReadError) in
+        try await listObjectVersions(request, in: try await view(request.read))
+    }
+
+    private func listObjectVersions(
+        _ request: ListObjectVersions, in view: EngineView
+    ) async throws(MetadataError) -> ListObjectVersionsPage {
+        try await readOnPool(view) { reader throws(MetadataReadError) in
             try reader.metadata.listObjectVersions(request, in: try reader.bucket(request.bucket))
         }
     }

@@ -108,7 +108,7 @@ extension MetadataReader {
 
 extension MetadataReader {
     /// See `CoordinatedEngine.changesStart`. It looks at some forty changes, however many there are.
-    func changesStart(
+    package func changesStart(
         keepingByteCount byteCount: UInt64, since milliseconds: UInt64
     ) throws(MetadataReadError) -> CommitPosition? {
         guard let history = try changeHistory() else { return nil }

@@ -32,7 +32,7 @@ package struct BucketRecord: Hashable, Sendable {
     package func info(name: String) -> BucketInfo {
         BucketInfo(
             name: name, createdMilliseconds: createdMilliseconds, owner: owner, versioning: versioning, location: location,
-            documents: documents)
+            documents: documents, id: id)
     }
 
     package func encode() -> [UInt8] {

@@ -47,6 +47,8 @@ package struct ChangeRecord: Hashable, Sendable {
     package var precedingByteCount: UInt64
     package var cause: ChangeCause
     package var bucket: String
+    /// Tells the bucket from an earlier or later one of its name, which may be another account's.
+    package var bucketID: BucketID
     /// Empty: the change is one of the bucket.
     package var key: [UInt8]
     /// Nil: of a bucket.
@@ -56,7 +58,8 @@ package struct ChangeRecord: Hashable, Sendable {
     package var tags: [ResourceTag]
 
     package init(
-        _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, key: [UInt8] = [],
+        _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, bucketID: BucketID,
+        key: [UInt8] = [],
         versionID: VersionID? = nil, size: UInt64 = 0, etag: ETag = ETag(high: 0, low: 0), tags: [ResourceTag] = []
     ) {
         self.kind = kind
@@ -64,6 +67,7 @@ package struct ChangeRecord: Hashable, Sendable {
         self.precedingByteCount = precedingByteCount
         self.cause = cause
         self.bucket = bucket
+        self.bucketID = bucketID
         self.key = key
         self.versionID = versionID
         self.size = size
@@ -72,18 +76,19 @@ package struct ChangeRecord: Hashable, Sendable {
     }
 
     /// From the layout version to the ETag.
-    private static let headByteCount = 45
+    private static let headByteCount = 53
 
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(
-            64 + bucket.utf8.count + key.count + cause.actor.utf8.count + (tags.isEmpty ? 0 : tags.encodedByteCount))
+            72 + bucket.utf8.count + key.count + cause.actor.utf8.count + (tags.isEmpty ? 0 : tags.encodedByteCount))
         bytes.append(addingCapacity: Self.headByteCount) { bytes in
             bytes.append(Self.layoutVersion)
             bytes.append(kind.rawValue)
             bytes.append(cause.means.rawValue)
             bytes.appendLittleEndian(timestamp)
             bytes.appendLittleEndian(precedingByteCount)
+            bytes.appendLittleEndian(bucketID.value)
             bytes.appendLittleEndian(size)
             bytes.appendLittleEndian(etag.high)
             bytes.appendLittleEndian(etag.low)
@@ -113,6 +118,7 @@ package struct ChangeRecord: Hashable, Sendable {
         else { throw RecordDamage("ChangeRecord", "its kind is unknown") }
         let timestamp = try reader.readUInt64(bytes)
         let preceding = try reader.readUInt64(bytes)
+        let bucketID = BucketID(try reader.readUInt64(bytes))
         let size = try reader.readUInt64(bytes)
         let etag = ETag(
             high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes), partCount: try reader.readUInt16(bytes))
@@ -132,7 +138,7 @@ package struct ChangeRecord: Hashable, Sendable {
         try reader.expectEnd(bytes)
         return ChangeRecord(
             kind, timestamp: timestamp, precedingByteCount: preceding, cause: ChangeCause(actor: actor, means: means),
-            bucket: bucket, key: key, versionID: versionID, size: size, etag: etag, tags: tags)
+            bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags)
     }
 }
 

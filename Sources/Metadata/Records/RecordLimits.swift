@@ -14,7 +14,7 @@ package enum RecordLimits {
     /// All tags of a bucket together: above what 50 tags of the longest keys and values take. Below 65,535, so that each text fits a
     /// length of 16 bits.
     package static let tagsByteCountMax = 60 * 1024
-    /// 2^48 (256 TiB): so that no sum of sizes can overflow.
+    /// 2^48 (256 TiB): so that the sum of the parts of an object cannot overflow. Sums over objects can, and wrap.
     package static let bodyByteCountMax: UInt64 = 1 << 48
 
     /// Why attributes cannot be stored; `nil` when they can.

@@ -49,7 +49,8 @@ extension MetadataStateMachine {
         var cause = context.cause ?? ChangeCause(actor: bucket.owner)
         if let means { cause.means = means }
         let change = ChangeRecord(
-            kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name, key: key,
+            kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
+            bucketID: bucket.id, key: key,
             versionID: versionID, size: record?.size ?? 0, etag: record?.etag ?? ETag(high: 0, low: 0),
             tags: record?.attributes.tags ?? []
         ).encode()

@@ -158,10 +158,7 @@ extension MetadataEngine {
 
 extension ListChanges {
     fileprivate init(_ position: ChangePosition?, _ buckets: Set<String>, _ prefix: String) {
-        self.init(
-            after: nil, buckets: buckets, prefix: Array(prefix.utf8),
-            // Another node may have told the position, which was further.
-            read: ReadOptions(.eventual, minimumIndex: position?.position.index ?? 0))
+        self.init(after: nil, buckets: buckets, prefix: Array(prefix.utf8))
         if let position { goOn(from: position) }
     }
 

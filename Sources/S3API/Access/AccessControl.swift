@@ -182,6 +182,6 @@ extension S3Error {
         "InvalidBucketAclWithObjectOwnership", .badRequest,
         "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting. Put the ACL `private` first, or name "
             + "another ownership.")
-    fileprivate static let publicACLRefused = S3Error.accessDenied(
+    static let publicACLRefused = S3Error.accessDenied(
         "The public access block of the bucket or its owner's account refuses ACLs that are public.")
 }

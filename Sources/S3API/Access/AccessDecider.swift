@@ -82,6 +82,21 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         }
     }
 
+    /// Whether the caller of a request that was admitted for something else has `s3:GetObjectTagging` for a key of the same bucket.
+    /// - Parameter object: nil: it is not known. Where it would have the last word, only the root user of the bucket's owner may.
+    package func mayReadTags(of key: [UInt8], _ object: ObjectInfo?, by request: S3Request) throws(S3Error) -> Bool {
+        guard let right = request.right, request.isDecidedByPolicies else { return true }
+        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        var tagging = request
+        (tagging.operation, tagging.key) = (.getObjectTagging, key)
+        switch rules.decide(tagging, to: request.bucket, of: right.bucketOwner, object: object.map { FoundObject(info: $0) }) {
+        case .admitted: return true
+        case .refused: return false
+        case .dependsOnObject:
+            return request.identity.isRoot && request.identity.owner.canonicalID == right.bucketOwner.canonicalID
+        }
+    }
+
     /// What admitted the caller, with the block of the owner's account. Nil: others have taken its place in memory.
     func rulesAtHand(of right: BucketRight) -> BucketRules? {
         (right.documents.map { documents[$0, engine.stateID] } ?? BucketRules()).map {
@@ -99,7 +114,7 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
     /// The request with its right decided once more, if its body was read from the client: that may have taken long, and the caller's keys
     /// or a policy may be gone.
     func afterBody(of request: S3Request) async throws(S3Error) -> S3Request {
-        guard request.identity.recorded != nil || request.right?.documents != nil, case .streamed = request.body else {
+        guard request.isDecidedByPolicies, case .streamed = request.body else {
             return request
         }
         return try await decidedAgain(request)
@@ -205,7 +220,7 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
 
     /// What decides about each of the objects that a request names; nil: the caller is the root user, and the bucket has no documents.
     func rules(for request: S3Request) async throws(S3Error) -> (rules: BucketRules, bucket: BucketInfo)? {
-        guard request.right?.documents != nil || request.identity.recorded != nil else { return nil }
+        guard request.isDecidedByPolicies else { return nil }
         let bucket = try request.bucketReference()
         return try await request.answering { () async throws(MetadataError) in
             let info = try await engine.getBucket(bucket, read: .linearizable)
@@ -218,7 +233,7 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         let isAbsence =
             ["NoSuchKey", "NoSuchVersion"].contains(error.code)
             || error.headers.contains { $0.name == "x-amz-delete-marker" }
-        guard isAbsence, let right = request.right, right.documents != nil || request.identity.recorded != nil,
+        guard isAbsence, let right = request.right, request.isDecidedByPolicies,
             let rules = rulesAtHand(of: right)
         else { return error }
         // As if the whole bucket were to be listed: the query of another operation says nothing about that.

@@ -83,6 +83,7 @@ extension BucketRules {
     ) -> Admission {
         let action = needed.action
         let principal = request.identity.principal
+        // The caller's account is known without a hash.
         let isOwn = request.identity.owner.canonicalID == owner.canonicalID
         let bucketAccount = ownerAccount ?? (isOwn ? principal.account : nil) ?? AccountID(of: owner).text
         var policies = request.identity.recorded?.caller.policies ?? Policies()

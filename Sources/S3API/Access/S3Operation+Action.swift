@@ -80,7 +80,10 @@ extension S3Request {
         case .notImplemented: needed = []
         }
         // The answer would tell something of an object that the caller may not read.
-        if operation.comparesTag, headers.contains(name: "if-match") { needed.append(.newObject(.getObject)) }
+        if operation.comparesTag, headers.contains(name: "if-match") || headers["if-none-match"].contains(where: { $0 != "*" })
+        {
+            needed.append(.newObject(.getObject))
+        }
         if operation == .renameObject,
             headers.contains(where: { ASCIICase.hasPrefix($0.name, "if-") && !ASCIICase.equal($0.name, "if-none-match") })
         {
@@ -102,10 +105,10 @@ extension S3Operation {
         }
     }
 
-    /// It may depend on the object that it replaces or deletes.
+    /// It may depend on the object that it replaces or deletes, or that a transaction checks.
     fileprivate var comparesTag: Bool {
         switch self {
-        case .putObject, .copyObject, .completeMultipartUpload, .deleteObject: true
+        case .putObject, .copyObject, .completeMultipartUpload, .deleteObject, .renameObject, .getObjectTagging: true
         default: false
         }
     }

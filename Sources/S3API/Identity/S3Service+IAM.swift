@@ -38,7 +38,7 @@ extension S3Service {
             let document = IAMDocument.answer(value, to: call.action, requestID: requestID)
             return (HTTPResponse(status: .ok, headers: headers, body: .bytes(document)), action, nil)
         } catch {
-            refusals.write(S3Error(error), request, requestID: requestID)
+            audit.write(S3Error(error), request, requestID: requestID)
             let response = HTTPResponse(
                 status: HTTPResponseStatus(statusCode: error.status), headers: headers,
                 body: .bytes(IAMDocument.error(error, requestID: requestID)))

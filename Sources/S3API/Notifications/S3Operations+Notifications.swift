@@ -43,6 +43,7 @@ extension S3Operations {
 
 extension S3Error {
     fileprivate static func unusableTarget(_ arn: String, _ reason: String) -> S3Error {
-        .invalidArgument("Unable to validate the following destination configurations", name: arn, value: reason)
+        .invalidArgument(
+            "Unable to validate the following destination configurations: \(arn): \(reason)", name: arn, value: reason)
     }
 }

@@ -1,5 +1,5 @@
 package import HTTPServer
-import Metadata
+package import Metadata
 import NIOHTTP1
 
 extension S3Operations {
@@ -10,21 +10,25 @@ extension S3Operations {
         let parts = try await document(
             of: request, root: "CompleteMultipartUpload", byteCountMax: 3 << 20, CompletionList.parts)
         guard let parts else { throw .malformedXML }
+        return Self.answer(try await complete(upload, of: parts, request), partCount: parts.count, request)
+    }
+
+    package func complete(
+        _ upload: MultipartUploadReference, of parts: [CompletedPart], _ request: S3Request
+    ) async throws(S3Error) -> PutObjectResult {
         let completion = CompleteMultipartUpload(
             upload: upload, parts: parts,
             checksum: try ObjectChecksum.value(in: request.headers), expectedSize: try Self.expectedSize(request.headers),
             conditions: try WriteConditions(writeHeaders: request.headers))
         try await checkUpload(upload, request)
-        let result: PutObjectResult
         do throws(MetadataError) {
-            result = try await engine.completeMultipartUpload(completion)
+            return try await engine.completeMultipartUpload(completion)
         } catch {
             if error.code == .invalidArgument, completion.expectedSize != nil {
                 throw .invalidRequest("The provided 'x-amz-mp-object-size' header value does not match what was computed.")
             }
             throw S3Error(error, for: request)
         }
-        return Self.answer(result, partCount: completion.parts.count, request)
     }
 
     private static func answer(_ result: PutObjectResult, partCount: Int, _ request: S3Request) -> HTTPResponse {
@@ -68,8 +72,8 @@ extension S3Operations {
 }
 
 /// The document of CompleteMultipartUpload.
-enum CompletionList {
-    static let partCountMax = 10_000
+package enum CompletionList {
+    package static let partCountMax = 10_000
 
     /// - Throws: `MalformedXML` for no part, more than 10,000, or a part without number or tag; `InvalidArgument` for a number out
     ///   of range; `InvalidRequest` for a checksum that is none.

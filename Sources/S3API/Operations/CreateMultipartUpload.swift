@@ -1,10 +1,9 @@
 package import HTTPServer
-import Metadata
+package import Metadata
 import NIOHTTP1
 
 extension S3Operations {
-    /// CreateMultipartUpload.
-    package func createMultipartUpload(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+    package func startUpload(_ request: S3Request) async throws(S3Error) -> UploadID {
         let checksum = try UploadChecksum(request.headers)
         var attributes = try ObjectAttributes(request.headers)
         attributes.accessControlList = try accessControlList(of: request)
@@ -12,9 +11,15 @@ extension S3Operations {
             bucket: try request.bucketReference(), key: try request.objectKey(), attributes: attributes,
             owner: request.objectOwner,
             checksumAlgorithm: checksum?.algorithm, checksumKind: checksum?.kind)
-        let uploadID = try await request.answering { () async throws(MetadataError) in
+        return try await request.answering { () async throws(MetadataError) in
             try await engine.createMultipartUpload(upload)
         }
+    }
+
+    /// CreateMultipartUpload.
+    package func createMultipartUpload(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let checksum = try UploadChecksum(request.headers)
+        let uploadID = try await startUpload(request)
         var headers = HTTPHeaders.xml
         headers.add("x-amz-checksum-algorithm", ifPresent: checksum?.algorithm.name)
         headers.add("x-amz-checksum-type", ifPresent: checksum?.kind.name)

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Crypto
 package import HTTPServer
 package import Metadata
@@ -85,7 +86,8 @@ extension S3Operations {
         let prefix = RenameSource.header + "-"
         try Self.checkSourceConditions(found, request, prefix: prefix)
         var checks: [MetadataChange] = []
-        if reading.right?.dependsOnObject == true || request.headers.contains(where: { ASCIICase.hasPrefix($0.name, prefix) }) {
+        try await checkArrival(of: found, at: request.key, request, &rename.bucket)
+        if request.isDecidedByPolicies || request.headers.contains(where: { ASCIICase.hasPrefix($0.name, prefix) }) {
             var check = try CheckObject(found, of: reading)
             check.bucket = rename.bucket
             check.conditions = WriteConditions(stillBeing: found)
@@ -130,6 +132,30 @@ extension S3Operations {
             }
         }
         throw absence ?? refusal ?? .internalError
+    }
+
+    /// An object takes its tags, storage class and access control list along. The caller must be allowed to put such an object at the new
+    /// key, whatever the request's own headers say of these.
+    func checkArrival(
+        of object: ObjectInfo, at key: [UInt8], _ request: S3Request, _ bucket: inout BucketReference
+    ) async throws(S3Error) {
+        guard request.isDecidedByPolicies else { return }
+        let attributes = object.attributes
+        var arriving = request
+        for (name, value) in [
+            ("x-amz-tagging", attributes.tags.isEmpty ? nil : attributes.tags.headerText),
+            ("x-amz-storage-class", attributes.storageClass), ("x-amz-acl", nil),
+        ] {
+            arriving.headers.remove(name: name)
+            arriving.headers.add(name, ifPresent: value)
+        }
+        _ = try await part(.renameObject, of: arriving, on: key, &bucket)
+        guard request.ownership != .bucketOwnerEnforced, !attributes.accessControlList.isEmpty else { return }
+        let opening = try await part(.putObjectACL, of: arriving, on: key, &bucket)
+        try access.check(object, for: opening)
+        if opening.right?.refusesPublicACLs == true, AccessControlList(stored: attributes.accessControlList).isPublic {
+            throw .publicACLRefused
+        }
     }
 
     /// What is at the destination.

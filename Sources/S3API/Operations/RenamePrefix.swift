@@ -29,11 +29,17 @@ extension S3Operations {
             guard !destination.starts(with: prefix) else {
                 throw .invalidRequest("The new keys must not begin with the prefix that is renamed.")
             }
-            let reading = try await part(.getObject, of: renaming, on: object.key.bytes, &bucket)
-            _ = try await part(.deleteObject, of: renaming, on: object.key.bytes, &bucket)
-            _ = try await part(.renameObject, of: renaming, on: destination, &bucket)
-            if reading.right?.dependsOnObject == true {
-                changes.append(.checkObject(try CheckObject(try await objectInfo(reading), of: reading)))
+            if request.isDecidedByPolicies {
+                var reading = try await part(.getObject, of: renaming, on: object.key.bytes, &bucket)
+                _ = try await part(.deleteObject, of: renaming, on: object.key.bytes, &bucket)
+                // This node has the state of the listing, and the transaction checks what is found in it.
+                reading.read = .eventual
+                let info: ObjectInfo
+                do throws(S3Error) { info = try await objectInfo(reading) } catch {
+                    throw error.code == "NoSuchKey" ? .accessChanged : error
+                }
+                try await checkArrival(of: info, at: destination, renaming, &bucket)
+                changes.append(.checkObject(try CheckObject(info, of: reading)))
             }
             changes.append(
                 .renameObject(
@@ -53,7 +59,8 @@ extension S3Operations {
 
     private func renamedObjects(_ prefix: [UInt8], _ request: S3Request) async throws(S3Error) -> [ListedObject] {
         guard !prefix.isEmpty else { throw .invalidRequest("The prefix must not be empty.") }
-        let countMax = MetadataOperation.batchCountMax
+        // Where policies decide, each object has a check beside its renaming.
+        let countMax = MetadataOperation.batchCountMax / (request.isDecidedByPolicies ? 2 : 1)
         let target = ListObjects(bucket: try request.bucketReference(), prefix: prefix, maxKeys: countMax, read: request.read)
         let page = try await request.answering { () async throws(MetadataError) in try await engine.listObjects(target) }
         func refuse(_ what: String) -> S3Error {

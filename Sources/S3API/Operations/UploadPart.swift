@@ -1,10 +1,10 @@
 package import HTTPServer
-import Metadata
+package import Metadata
 import NIOHTTP1
 
 extension S3Operations {
-    /// UploadPart. The upload is looked up before the body is read: its checksum algorithm binds the parts.
-    package func uploadPart(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+    /// The upload is looked up before the body is read: its checksum algorithm binds the parts.
+    package func storePart(_ request: S3Request) async throws(S3Error) -> ObjectPart {
         let number = try request.requiredPartNumber()
         let known = try request.uploadReference()
         let info = try await startedUpload(known, request)
@@ -24,8 +24,14 @@ extension S3Operations {
                 checksum: content.digests.checksum)
             try await request.answering { () async throws(MetadataError) in try await engine.putPart(part) }
         }
-        var headers: HTTPHeaders = ["ETag": etag.quoted]
-        if let checksum = content.digests.checksum {
+        return ObjectPart(number: number, size: content.body.byteCount, etag: etag, checksum: content.digests.checksum)
+    }
+
+    /// UploadPart.
+    package func uploadPart(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let part = try await storePart(request)
+        var headers: HTTPHeaders = ["ETag": part.etag.quoted]
+        if let checksum = part.checksum {
             headers.add(name: checksum.algorithm.headerName, value: checksum.text(partCount: 1))
         }
         return HTTPResponse(status: .ok, headers: headers)

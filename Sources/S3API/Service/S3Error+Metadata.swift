@@ -50,7 +50,9 @@ extension S3Error {
         case .changesExpired: self.init("ChangesExpired", .gone, error.detail)
         case .historyChanged: self.init("HistoryChanged", .gone, error.detail)
         case .pastUnknown:
-            let start = error.lastModifiedMilliseconds.map { " It can be looked back at to \(ISODate.text(milliseconds: $0))." }
+            let start = error.lastModifiedMilliseconds.map {
+                " The earliest time that can be read is \(ISODate.text(milliseconds: $0))."
+            }
             self.init("InvalidBucketState", .conflict, error.detail + (start ?? ""), details: named + keyed)
         case .preconditionFailed, .rolledBack:
             self.init(

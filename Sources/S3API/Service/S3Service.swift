@@ -19,7 +19,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     package let operations: S3Operations<Engine>
     let hashing: S3HashingPool
     let logger: Logger
-    let refusals: RefusalLog
+    package let audit: AuditLog
 
     /// - Parameter metricsFactory: what counts the requests.
     package init(
@@ -43,7 +43,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         self.requestIDs = S3RequestIDs()
         self.metrics = S3Metrics(factory: metricsFactory)
         self.logger = logger
-        refusals = RefusalLog(logger)
+        audit = AuditLog(logger)
     }
 
     package func reply(to request: HTTPRequest) -> HTTPReply {
@@ -229,10 +229,13 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         case .success(var response):
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(call.operation?.metricsName, status: response.status, error: nil, since: call.begin)
+            if let operation = call.operation, operation.changesAccess {
+                audit.write(operation, call.request, requestID: call.requestID)
+            }
             return response
         case .failure(let error):
             metrics.record(call.operation?.metricsName, status: error.status, error: error.code, since: call.begin)
-            refusals.write(error, call.request, requestID: call.requestID)
+            audit.write(error, call.request, requestID: call.requestID)
             var response = errorResponse(error, call.request, requestID: call.requestID)
             // Clients look for a bucket's region by a HEAD that may well be refused.
             if call.operation == .headBucket {

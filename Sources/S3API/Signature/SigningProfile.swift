@@ -89,7 +89,7 @@ final class SigningProfile: Sendable {
         }
         var hash = SHA256()
         unsafe canonicalRequest.withUnsafeBytes { unsafe hash.update(bufferPointer: $0) }
-        let stringToSign = [UInt8](byteCountMax: 128 + scopeLine.utf8.count) { text in
+        let stringToSign = [UInt8](byteCountMax: 128 + fields.amazonDate.utf8.count + scopeLine.utf8.count) { text in
             text.append("AWS4-HMAC-SHA256\n")
             text.append(copying: fields.amazonDate)
             text.append("\n")

@@ -45,6 +45,33 @@ struct ChangeFeedTests {
         #expect(Self.code { () throws(MetadataReadError) in try Self.changes(bench, after: before) } == .changesExpired)
     }
 
+    @Test("is cut where it has no more than so many bytes, and nothing older")
+    func retention() throws {
+        var bench = try ApplyBench()
+        try bench.apply(.raiseVersion(.changeFeed))
+        for number in UInt64(10)..<30 {
+            var operation = try MetadataOperation(decoding: TestOperations.put(String(repeating: "k", count: Int(number)), 1))
+            operation.timestamp = 1000 * number
+            try bench.operation(3, sequenceNumber: number, mark: 1, operation.encoded)
+            // Not every entry has a change.
+            if number % 3 == 0 { try bench.apply(.openSession(ApplyBench.session(1))) }
+        }
+        let all = try Self.changes(bench).changes
+        try #require(all.count == 20)
+        let reader = MetadataReader(bench.store.makeSnapshot(), tier: .all)
+        func keptCount(bytes: UInt64, since: UInt64) throws -> Int {
+            guard let start = try reader.changesStart(keepingByteCount: bytes, since: since) else { return all.count }
+            return all.count { $0.position >= start }
+        }
+        for count in 1...all.count {
+            let bytes = UInt64(all.suffix(count).reduce(0) { $0 + $1.record.encode().count })
+            let time = all[all.count - count].record.timestamp
+            #expect(try keptCount(bytes: bytes, since: time) == count)
+            #expect(try keptCount(bytes: bytes - 1, since: 0) == count - 1)
+            #expect(try keptCount(bytes: .max, since: time + 1) == count - 1)
+        }
+    }
+
     @Test("counts on after all changes are removed, whether a node restarts then or not")
     func countsOn() throws {
         let pages = try [false, true].map { restarts in

@@ -18,10 +18,7 @@ final class MemoryEngine: MetadataEngine {
             guard let old = put else { return }
             var attributes = old.attributes
             body(&attributes)
-            put = PutObject(
-                bucket: old.bucket, key: old.key, body: old.body, etag: old.etag, checksum: old.checksum,
-                attributes: attributes,
-                owner: old.owner)
+            put = old.replacing(attributes: attributes)
         }
     }
 
@@ -208,6 +205,9 @@ final class MemoryEngine: MetadataEngine {
 
     func listAllObjects(
         _ request: ListObjects, _ body: (ListObjectsPage) async -> Int
+    ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) { throw MetadataError(.notImplemented) }
+    func listAllVersions(
+        _ request: ListObjectVersions, _ body: (ListObjectVersionsPage) async -> Int
     ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) { throw MetadataError(.notImplemented) }
     func awaitChange(after index: UInt64) async {}
 

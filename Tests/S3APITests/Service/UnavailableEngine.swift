@@ -49,6 +49,9 @@ struct UnavailableEngine: MetadataEngine {
     func listAllObjects(
         _ request: ListObjects, _ body: (ListObjectsPage) async -> Int
     ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) { throw error }
+    func listAllVersions(
+        _ request: ListObjectVersions, _ body: (ListObjectVersionsPage) async -> Int
+    ) async throws(MetadataError) -> (history: UInt64, end: CommitPosition) { throw error }
     func awaitChange(after index: UInt64) async {}
     func putObject(
         _ request: PutObject, consistency: WriteConsistency,

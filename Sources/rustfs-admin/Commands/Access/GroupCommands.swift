@@ -25,7 +25,9 @@ struct CreateGroup: AccessCommand {
         let group = IAMIdentity(kind: .group, name: name)
         let answer = try await iam.call("CreateGroup", group.with())
         try await iam.attach(policies, to: group)
-        show(answer, "Group \(name) is there. `rustfs-admin group add-user \(name) USER` adds a user.")
+        show(
+            answer,
+            "Group \(name) was created. `rustfs-admin group add-user \(name) USER\(options.accountArgument)` adds a user.")
     }
 }
 

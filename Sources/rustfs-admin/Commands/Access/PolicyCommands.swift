@@ -32,7 +32,10 @@ struct CreatePolicy: AccessCommand {
         do throws(AdminFailure) { answer = try await iam.call("CreatePolicy", parameters) } catch {
             throw error.adding("`rustfs-admin policy update` gives it another document.", to: "EntityAlreadyExists")
         }
-        show(answer, "Policy \(name) is there. `rustfs-admin policy attach \(name) --user USER` gives it to a user.")
+        show(
+            answer,
+            "Policy \(name) was created. `rustfs-admin policy attach \(name) --user USER\(options.accountArgument)` gives it to a user."
+        )
     }
 }
 

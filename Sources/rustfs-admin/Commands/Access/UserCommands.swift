@@ -35,7 +35,9 @@ struct CreateUser: AccessCommand {
         let answer = try await iam.call("CreateUser", user.with())
         try await iam.attach(policies, to: user)
         for group in group { try await iam.call("AddUserToGroup", user.with(["GroupName": group])) }
-        show(answer, "User \(name) is there. `rustfs-admin key create --user \(name)` makes an access key.")
+        show(
+            answer,
+            "User \(name) was created. `rustfs-admin key create --user \(name)\(options.accountArgument)` makes an access key.")
     }
 }
 

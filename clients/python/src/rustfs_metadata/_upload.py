@@ -5,20 +5,21 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from typing import BinaryIO
+from typing import BinaryIO, Generic
 
 from ._generated import metadata_pb2 as m
-from ._nodes import Node
+from ._nodes import Answer, Node
 from .errors import MetadataError, OutcomeUnknown, Unavailable
 
 _PIECE_BYTES_MAX = 256 << 10
+_Request = m.UploadObjectRequest | m.UploadPartRequest
 
 
-class Upload:
+class Upload(Generic[Answer]):
     """Attempts to send a source. gRPC reads it on a thread of its own, which may still be at it when an attempt has failed."""
 
-    def __init__(self, target: m.ObjectToPut, source: bytes | BinaryIO | Iterable[bytes]) -> None:
-        self._target = target
+    def __init__(self, name: str, head: _Request, answer: type[Answer], source: bytes | BinaryIO | Iterable[bytes]) -> None:
+        self._name, self._head, self._answer = name, head, answer
         self._open, self._can_reopen = _opener(source)
         # Held while the source is read, which may take long. The other lock is held for moments.
         self._reading = threading.Lock()
@@ -30,14 +31,14 @@ class Upload:
     def may_repeat(self) -> bool:
         return self._can_reopen or not self._is_touched
 
-    def send(self, node: Node, _: float) -> m.PutObjectResponse:
+    def send(self, node: Node, _: float) -> Answer:
         """One attempt, if the last one may be repeated. Raises what the source raises, or `MetadataError`."""
         with self._lock:
             self._attempt += 1
             self._is_touched = self._is_complete = False
             messages = self._messages(self._attempt)
         try:
-            return node.upload("UploadObject", messages, m.PutObjectResponse)
+            return node.upload(self._name, messages, self._answer)
         except MetadataError as error:
             with self._lock:
                 # What the thread of this attempt still reads goes nowhere.
@@ -49,8 +50,8 @@ class Upload:
                 raise Unavailable(error.message, code=error.code, status=error.status) from None
             raise
 
-    def _messages(self, attempt: int) -> Iterator[m.UploadObjectRequest]:
-        yield m.UploadObjectRequest(object=self._target)
+    def _messages(self, attempt: int) -> Iterator[_Request]:
+        yield self._head
         pieces: Iterator[bytes] | None = None
         while True:
             with self._reading:
@@ -66,7 +67,7 @@ class Upload:
             if piece is None:
                 self._goes_on(attempt, is_complete=True)
                 return
-            yield m.UploadObjectRequest(data=piece)
+            yield type(self._head)(data=piece)
 
     def _goes_on(self, attempt: int, *, is_touched: bool = False, is_complete: bool = False) -> bool:
         """Notes how far an attempt is, if it is the one under way."""

@@ -67,6 +67,9 @@ class Unavailable(MetadataError):
 class OutcomeUnknown(MetadataError):
     """A write may have been done, or may still be. Look before you repeat it."""
 
+    def __str__(self) -> str:
+        return f"The write may have been done: {super().__str__()}"
+
 
 class PositionLost(MetadataError):
     """A watch cannot go on from its position. List again, and watch from there."""
@@ -74,6 +77,9 @@ class PositionLost(MetadataError):
 
 class ChangesExpired(PositionLost):
     """Changes after the position are not kept any more."""
+
+    oldest_index: int | None = None
+    """The index of the log from which on they are kept, if the node has said it."""
 
 
 class HistoryChanged(PositionLost):
@@ -105,22 +111,28 @@ _REFUSED = (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
 def error_of(error: grpc.RpcError, *, is_read: bool = False) -> MetadataError:
     """What a failed call means. Of a read the outcome does not matter."""
     status, message = error.code(), error.details() or ""
-    code, operation = _information(error)
+    code, numbers = _information(error)
     if code:
         kind = _BY_CODE.get(code) or _BY_STATUS.get(status, MetadataError)
     elif status is grpc.StatusCode.UNAVAILABLE and message.startswith(_UNSENT):
         kind = Unavailable
+    elif status is grpc.StatusCode.INVALID_ARGUMENT:
+        # A message beyond the limits is refused before it is decoded.
+        kind = InvalidRequest
     elif status in _REFUSED:
         kind = MetadataError
     else:
         kind = OutcomeUnknown
     if is_read and kind is OutcomeUnknown:
         kind = Unavailable
-    return kind(message, code=code, status=status, operation=operation)
+    failure = kind(message, code=code, status=status, operation=numbers.get(b"operation"))
+    if isinstance(failure, ChangesExpired):
+        failure.oldest_index = numbers.get(b"oldest_index")
+    return failure
 
 
-def _information(error: grpc.RpcError) -> tuple[str, int | None]:
-    """The reason and the place in a transaction, from the `google.rpc.ErrorInfo` in the `google.rpc.Status` of a call.
+def _information(error: grpc.RpcError) -> tuple[str, dict[bytes, int]]:
+    """The reason and the numbers in the metadata, from the `google.rpc.ErrorInfo` in the `google.rpc.Status` of a call.
 
     They are read without their generated messages: another copy of these would collide with that of googleapis-common-protos."""
     for header in error.trailing_metadata() or ():
@@ -134,9 +146,9 @@ def _information(error: grpc.RpcError) -> tuple[str, int | None]:
             if (2, _DOMAIN.encode()) not in information:
                 continue
             metadata = [dict(_fields(data)) for number, data in information if number == 3]
-            place = next((entry.get(2, b"") for entry in metadata if entry.get(1) == b"operation"), b"")
-            return dict(information).get(1, b"").decode(errors="replace"), int(place) if place.isdigit() else None
-    return "", None
+            numbers = {entry.get(1, b""): int(entry[2]) for entry in metadata if entry.get(2, b"").isdigit()}
+            return dict(information).get(1, b"").decode(errors="replace"), numbers
+    return "", {}
 
 
 def _fields(message: bytes) -> Iterator[tuple[int, Any]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
 from types import TracebackType
@@ -12,10 +13,11 @@ from google.protobuf.message import Message
 from ._generated import metadata_pb2 as m
 from ._nodes import Nodes
 from .errors import MetadataError, Unavailable
-from .types import Change, ListedObject, ObjectInfo, Position, time_of
+from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, time_of
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer", bound=Message)
+Page = TypeVar("Page", bound=m.ListObjectsResponse | m.ListObjectVersionsResponse)
 Self = TypeVar("Self", bound="_Stream[Any, Any]")
 
 
@@ -54,29 +56,58 @@ class _Stream(Iterator[Item], Generic[Item, Answer]):
         self.close()
 
 
-class Listing(_Stream[ListedObject, m.ListObjectsResponse]):
+class _Listing(_Stream[Item, Page]):
+    def __init__(self, nodes: Nodes, name: str, request: Message, answer: type[Page]) -> None:
+        super().__init__(nodes, name, request, answer)
+        self._items: deque[Item] = deque()
+        self._position: Position | None = None
+        self.common_prefixes: list[str] = []
+        """With a delimiter: complete when the iteration is over."""
+
+    @property
+    def position(self) -> Position:
+        """Watch from here, to follow what was listed. Raises RuntimeError until the iteration is over, and with `as_of`."""
+        if self._position is None or self._items:
+            raise RuntimeError("A listing has its position when it has been read to its end. One with as_of has none.")
+        return self._position
+
+    def __next__(self) -> Item:
+        """Raises `Unavailable` if the node goes away: no other one can go on with its state. List again."""
+        while not self._items:
+            page = self._next_answer()
+            if page is None:
+                raise StopIteration
+            self._items.extend(self._items_of(page))
+            self.common_prefixes.extend(page.common_prefixes)
+            if page.HasField("position"):
+                self._position = Position._of(page.position)
+        return self._items.popleft()
+
+    @abstractmethod
+    def _items_of(self, page: Page) -> Iterator[Item]: ...
+
+
+class Listing(_Listing[ListedObject, m.ListObjectsResponse]):
     """The keys of a bucket in their order (by bytes), as they stand at one moment."""
 
     def __init__(self, nodes: Nodes, request: m.ListObjectsRequest) -> None:
         super().__init__(nodes, "ListObjects", request, m.ListObjectsResponse)
-        self._objects: deque[m.ListObjectsResponse.Entry] = deque()
-        self.common_prefixes: list[str] = []
-        """With a delimiter: complete when the iteration is over."""
-        self.position: Position | None = None
-        """Known when the iteration is over: watch from here, to follow what was listed."""
 
-    def __next__(self) -> ListedObject:
-        """Raises `Unavailable` if the node goes away: no other one can go on with its state. List again."""
-        while not self._objects:
-            answer = self._next_answer()
-            if answer is None:
-                raise StopIteration
-            self._objects.extend(answer.objects)
-            self.common_prefixes.extend(answer.common_prefixes)
-            if answer.HasField("position"):
-                self.position = Position._of(answer.position)
-        entry = self._objects.popleft()
-        return ListedObject(entry.key, entry.etag, entry.size, time_of(entry.modified_ms))
+    def _items_of(self, page: m.ListObjectsResponse) -> Iterator[ListedObject]:
+        for each in page.objects:
+            yield ListedObject(each.key, each.etag, each.size, time_of(each.modified_ms))
+
+
+class VersionListing(_Listing[ListedVersion, m.ListObjectVersionsResponse]):
+    """The versions and delete markers of a bucket, by key and then the newest first, as they stand at one moment."""
+
+    def __init__(self, nodes: Nodes, request: m.ListObjectVersionsRequest) -> None:
+        super().__init__(nodes, "ListObjectVersions", request, m.ListObjectVersionsResponse)
+
+    def _items_of(self, page: m.ListObjectVersionsResponse) -> Iterator[ListedVersion]:
+        for each in page.versions:
+            yield ListedVersion(
+                each.key, each.version_id, each.is_latest, each.is_delete_marker, each.etag, each.size, time_of(each.modified_ms))
 
 
 class Download(_Stream[bytes, m.DownloadObjectResponse]):
@@ -116,6 +147,8 @@ class Download(_Stream[bytes, m.DownloadObjectResponse]):
     def _go_on_from_here(self) -> None:
         request = m.DownloadObjectRequest()
         request.CopyFrom(self._request)
+        # A request names a version or a moment, not both.
+        request.ClearField("as_of")
         request.version_id, request.offset, request.length = self.info.version_id, self._offset, self._end - self._offset
         self._go_on(request)
         info = self._read_info()

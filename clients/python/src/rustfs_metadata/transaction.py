@@ -7,11 +7,11 @@ from types import TracebackType
 
 from ._generated import metadata_pb2 as m
 from ._nodes import Nodes
-from .types import Attributes, DeleteResult, ExternalBody, PutResult, tag_messages
+from .types import Attributes, DeleteResult, ExternalBody, PutResult, tag_messages, texts
 
 
 def conditions(if_absent: bool, if_match: str | Iterable[str]) -> m.Conditions:
-    return m.Conditions(if_absent=if_absent, if_match=[if_match] if isinstance(if_match, str) else if_match)
+    return m.Conditions(if_absent=if_absent, if_match=texts(if_match))
 
 
 def put_request(
@@ -62,7 +62,7 @@ class Transaction:
         self, bucket: str, key: str, body: bytes | ExternalBody, *, attributes: Attributes | None = None, if_absent: bool = False,
         if_match: str | Iterable[str] = (),
     ) -> None:
-        """As that of the client, with at most 128 KiB. Bodies, keys and attributes of a transaction have less than 8 MiB together."""
+        """As that of the client, with at most 128 KiB. The bodies of a transaction have at most 7 MiB together."""
         self._operations.append(m.Operation(put=put_request(bucket, key, body, attributes, if_absent, if_match)))
 
     def delete_object(self, bucket: str, key: str, *, version_id: str = "", if_match: str | Iterable[str] = ()) -> None:
@@ -70,6 +70,13 @@ class Transaction:
 
     def set_object_tags(self, bucket: str, key: str, tags: Mapping[str, str], *, version_id: str = "") -> None:
         self._operations.append(m.Operation(set_tags=tags_request(bucket, key, tags, version_id)))
+
+    def set_attributes(self, bucket: str, key: str, attributes: Attributes, *, etag: str) -> None:
+        """Replaces the attributes of an object that has this ETag. Not in a bucket whose versioning is enabled.
+
+        Bytes and tags stay, so `attributes` must have no tags. An access control list goes."""
+        update = m.SetAttributes(bucket=bucket, key=key, etag=etag, attributes=attributes._message())
+        self._operations.append(m.Operation(set_attributes=update))
 
     def __enter__(self) -> Transaction:
         return self

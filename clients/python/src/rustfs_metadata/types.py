@@ -17,6 +17,16 @@ def time_of(milliseconds: int) -> datetime:
     return _EPOCH + timedelta(milliseconds=milliseconds)
 
 
+def moment_message(as_of: datetime | int | None) -> m.Moment | None:
+    if isinstance(as_of, datetime):
+        return m.Moment(time_ms=(as_of.astimezone(timezone.utc) - _EPOCH) // timedelta(milliseconds=1))
+    return None if as_of is None else m.Moment(index=as_of)
+
+
+def texts(given: str | Iterable[str]) -> Iterable[str]:
+    return [given] if isinstance(given, str) else given
+
+
 def tags_of(tags: Iterable[m.Tag]) -> dict[str, str]:
     return {tag.key: tag.value for tag in tags}
 
@@ -86,6 +96,15 @@ class Eventual:
 
 
 Consistency = Linearizable | BoundedStaleness | Eventual
+
+
+class WriteConsistency(enum.Enum):
+    """When a write is answered."""
+
+    STRONG = 0
+    """When it is durable on a quorum, and applied."""
+    EVENTUAL = 1
+    """When it is durable on the leader, which may lose it. `modified` and `applied_index` say nothing of it then."""
 
 
 class Versioning(enum.Enum):
@@ -191,6 +210,57 @@ class ListedObject:
 
 
 @dataclass(frozen=True)
+class ListedVersion:
+    key: str
+    version_id: str
+    is_latest: bool
+    is_delete_marker: bool
+    """It has neither an ETag nor a size."""
+    etag: str
+    size: int
+    modified: datetime
+
+
+@dataclass(frozen=True)
+class MultipartUpload:
+    bucket: str
+    key: str
+    upload_id: str
+
+    @classmethod
+    def _of(cls, message: m.MultipartUpload) -> MultipartUpload:
+        return cls(message.bucket, message.key, message.upload_id)
+
+    def _message(self) -> m.MultipartUpload:
+        return m.MultipartUpload(bucket=self.bucket, key=self.key, upload_id=self.upload_id)
+
+
+@dataclass(frozen=True)
+class ListedUpload:
+    upload: MultipartUpload
+    initiated: datetime
+
+
+@dataclass(frozen=True)
+class Part:
+    number: int
+    etag: str
+    size: int = 0
+    """A completion does not look at it."""
+
+    @classmethod
+    def _of(cls, message: m.Part) -> Part:
+        return cls(message.number, message.etag, message.size)
+
+
+@dataclass(frozen=True)
+class RenamePrefixResult:
+    count: int
+    """Objects that were renamed."""
+    applied_index: int
+
+
+@dataclass(frozen=True)
 class PutResult:
     version_id: str
     etag: str
@@ -198,7 +268,7 @@ class PutResult:
     applied_index: int
 
     @classmethod
-    def _of(cls, message: m.PutObjectResponse) -> PutResult:
+    def _of(cls, message: m.PutObjectResponse | m.RenameObjectResponse) -> PutResult:
         return cls(message.version_id, message.etag, time_of(message.modified_ms), message.applied_index)
 
 

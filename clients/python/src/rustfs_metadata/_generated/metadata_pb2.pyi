@@ -5,6 +5,20 @@ from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
+EVENTUAL: WriteConsistency
+STRONG: WriteConsistency
+
+class AbortMultipartUploadRequest(_message.Message):
+    __slots__ = ["upload"]
+    UPLOAD_FIELD_NUMBER: _ClassVar[int]
+    upload: MultipartUpload
+    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ...) -> None: ...
+
+class AbortMultipartUploadResponse(_message.Message):
+    __slots__ = ["applied_index"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
 class Attributes(_message.Message):
     __slots__ = ["cache_control", "content_disposition", "content_encoding", "content_language", "content_type", "expires", "tags", "user_metadata"]
@@ -121,6 +135,16 @@ class CommitResponse(_message.Message):
     results: _containers.RepeatedCompositeFieldContainer[CommitResponse.Result]
     def __init__(self, results: _Optional[_Iterable[_Union[CommitResponse.Result, _Mapping]]] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
+class CompleteMultipartUploadRequest(_message.Message):
+    __slots__ = ["conditions", "parts", "upload"]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    UPLOAD_FIELD_NUMBER: _ClassVar[int]
+    conditions: Conditions
+    parts: _containers.RepeatedCompositeFieldContainer[Part]
+    upload: MultipartUpload
+    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
+
 class Conditions(_message.Message):
     __slots__ = ["if_absent", "if_match"]
     IF_ABSENT_FIELD_NUMBER: _ClassVar[int]
@@ -141,6 +165,24 @@ class CreateBucketResponse(_message.Message):
     applied_index: int
     def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
+class CreateMultipartUploadRequest(_message.Message):
+    __slots__ = ["attributes", "bucket", "key"]
+    ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    attributes: Attributes
+    bucket: str
+    key: str
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ...) -> None: ...
+
+class CreateMultipartUploadResponse(_message.Message):
+    __slots__ = ["applied_index", "upload"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    UPLOAD_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    upload: MultipartUpload
+    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., applied_index: _Optional[int] = ...) -> None: ...
+
 class DeleteBucketRequest(_message.Message):
     __slots__ = ["bucket"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
@@ -154,16 +196,18 @@ class DeleteBucketResponse(_message.Message):
     def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
 class DeleteObjectRequest(_message.Message):
-    __slots__ = ["bucket", "conditions", "key", "version_id"]
+    __slots__ = ["bucket", "conditions", "consistency", "key", "version_id"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     conditions: Conditions
+    consistency: WriteConsistency
     key: str
     version_id: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., consistency: _Optional[_Union[WriteConsistency, str]] = ...) -> None: ...
 
 class DeleteObjectResponse(_message.Message):
     __slots__ = ["applied_index", "is_delete_marker", "version_id"]
@@ -267,6 +311,76 @@ class ListBucketsResponse(_message.Message):
     next_start_after: str
     def __init__(self, buckets: _Optional[_Iterable[_Union[Bucket, _Mapping]]] = ..., next_start_after: _Optional[str] = ...) -> None: ...
 
+class ListMultipartUploadsRequest(_message.Message):
+    __slots__ = ["bucket", "prefix", "read", "start_after"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    READ_FIELD_NUMBER: _ClassVar[int]
+    START_AFTER_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    prefix: str
+    read: ReadOptions
+    start_after: MultipartUpload
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., start_after: _Optional[_Union[MultipartUpload, _Mapping]] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
+
+class ListMultipartUploadsResponse(_message.Message):
+    __slots__ = ["is_truncated", "uploads"]
+    class Entry(_message.Message):
+        __slots__ = ["initiated_ms", "upload"]
+        INITIATED_MS_FIELD_NUMBER: _ClassVar[int]
+        UPLOAD_FIELD_NUMBER: _ClassVar[int]
+        initiated_ms: int
+        upload: MultipartUpload
+        def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., initiated_ms: _Optional[int] = ...) -> None: ...
+    IS_TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    UPLOADS_FIELD_NUMBER: _ClassVar[int]
+    is_truncated: bool
+    uploads: _containers.RepeatedCompositeFieldContainer[ListMultipartUploadsResponse.Entry]
+    def __init__(self, uploads: _Optional[_Iterable[_Union[ListMultipartUploadsResponse.Entry, _Mapping]]] = ..., is_truncated: bool = ...) -> None: ...
+
+class ListObjectVersionsRequest(_message.Message):
+    __slots__ = ["bucket", "delimiter", "limit", "prefix", "read", "start_after"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    DELIMITER_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    READ_FIELD_NUMBER: _ClassVar[int]
+    START_AFTER_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    delimiter: str
+    limit: int
+    prefix: str
+    read: ReadOptions
+    start_after: str
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
+
+class ListObjectVersionsResponse(_message.Message):
+    __slots__ = ["common_prefixes", "position", "versions"]
+    class Entry(_message.Message):
+        __slots__ = ["etag", "is_delete_marker", "is_latest", "key", "modified_ms", "size", "version_id"]
+        ETAG_FIELD_NUMBER: _ClassVar[int]
+        IS_DELETE_MARKER_FIELD_NUMBER: _ClassVar[int]
+        IS_LATEST_FIELD_NUMBER: _ClassVar[int]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
+        SIZE_FIELD_NUMBER: _ClassVar[int]
+        VERSION_ID_FIELD_NUMBER: _ClassVar[int]
+        etag: str
+        is_delete_marker: bool
+        is_latest: bool
+        key: str
+        modified_ms: int
+        size: int
+        version_id: str
+        def __init__(self, key: _Optional[str] = ..., version_id: _Optional[str] = ..., is_latest: bool = ..., is_delete_marker: bool = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ...) -> None: ...
+    COMMON_PREFIXES_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
+    VERSIONS_FIELD_NUMBER: _ClassVar[int]
+    common_prefixes: _containers.RepeatedScalarFieldContainer[str]
+    position: Position
+    versions: _containers.RepeatedCompositeFieldContainer[ListObjectVersionsResponse.Entry]
+    def __init__(self, versions: _Optional[_Iterable[_Union[ListObjectVersionsResponse.Entry, _Mapping]]] = ..., common_prefixes: _Optional[_Iterable[str]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
+
 class ListObjectsRequest(_message.Message):
     __slots__ = ["as_of", "bucket", "delimiter", "limit", "prefix", "read", "start_after"]
     AS_OF_FIELD_NUMBER: _ClassVar[int]
@@ -306,6 +420,20 @@ class ListObjectsResponse(_message.Message):
     position: Position
     def __init__(self, objects: _Optional[_Iterable[_Union[ListObjectsResponse.Entry, _Mapping]]] = ..., common_prefixes: _Optional[_Iterable[str]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
 
+class ListPartsRequest(_message.Message):
+    __slots__ = ["read", "upload"]
+    READ_FIELD_NUMBER: _ClassVar[int]
+    UPLOAD_FIELD_NUMBER: _ClassVar[int]
+    read: ReadOptions
+    upload: MultipartUpload
+    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
+
+class ListPartsResponse(_message.Message):
+    __slots__ = ["parts"]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    parts: _containers.RepeatedCompositeFieldContainer[Part]
+    def __init__(self, parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ...) -> None: ...
+
 class Moment(_message.Message):
     __slots__ = ["index", "time_ms"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -313,6 +441,16 @@ class Moment(_message.Message):
     index: int
     time_ms: int
     def __init__(self, time_ms: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
+
+class MultipartUpload(_message.Message):
+    __slots__ = ["bucket", "key", "upload_id"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    UPLOAD_ID_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    key: str
+    upload_id: str
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., upload_id: _Optional[str] = ...) -> None: ...
 
 class Object(_message.Message):
     __slots__ = ["attributes", "bucket", "etag", "is_external", "key", "modified_ms", "owner", "size", "version_id"]
@@ -349,16 +487,28 @@ class ObjectToPut(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
 
 class Operation(_message.Message):
-    __slots__ = ["check", "delete", "put", "set_tags"]
+    __slots__ = ["check", "delete", "put", "set_attributes", "set_tags"]
     CHECK_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
+    SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     SET_TAGS_FIELD_NUMBER: _ClassVar[int]
     check: Check
     delete: DeleteObjectRequest
     put: PutObjectRequest
+    set_attributes: SetAttributes
     set_tags: SetObjectTagsRequest
-    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ...) -> None: ...
+    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ..., set_attributes: _Optional[_Union[SetAttributes, _Mapping]] = ...) -> None: ...
+
+class Part(_message.Message):
+    __slots__ = ["etag", "number", "size"]
+    ETAG_FIELD_NUMBER: _ClassVar[int]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    etag: str
+    number: int
+    size: int
+    def __init__(self, number: _Optional[int] = ..., etag: _Optional[str] = ..., size: _Optional[int] = ...) -> None: ...
 
 class Position(_message.Message):
     __slots__ = ["history", "index", "offset"]
@@ -371,14 +521,16 @@ class Position(_message.Message):
     def __init__(self, history: _Optional[int] = ..., index: _Optional[int] = ..., offset: _Optional[int] = ...) -> None: ...
 
 class PutObjectRequest(_message.Message):
-    __slots__ = ["data", "external", "object"]
+    __slots__ = ["consistency", "data", "external", "object"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
     EXTERNAL_FIELD_NUMBER: _ClassVar[int]
     OBJECT_FIELD_NUMBER: _ClassVar[int]
+    consistency: WriteConsistency
     data: bytes
     external: ExternalBody
     object: ObjectToPut
-    def __init__(self, object: _Optional[_Union[ObjectToPut, _Mapping]] = ..., data: _Optional[bytes] = ..., external: _Optional[_Union[ExternalBody, _Mapping]] = ...) -> None: ...
+    def __init__(self, object: _Optional[_Union[ObjectToPut, _Mapping]] = ..., data: _Optional[bytes] = ..., external: _Optional[_Union[ExternalBody, _Mapping]] = ..., consistency: _Optional[_Union[WriteConsistency, str]] = ...) -> None: ...
 
 class PutObjectResponse(_message.Message):
     __slots__ = ["applied_index", "etag", "modified_ms", "version_id"]
@@ -453,6 +605,18 @@ class RenamePrefixResponse(_message.Message):
     count: int
     def __init__(self, count: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
+class SetAttributes(_message.Message):
+    __slots__ = ["attributes", "bucket", "etag", "key"]
+    ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    ETAG_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    attributes: Attributes
+    bucket: str
+    etag: str
+    key: str
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., etag: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ...) -> None: ...
+
 class SetBucketVersioningRequest(_message.Message):
     __slots__ = ["bucket", "versioning"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
@@ -501,19 +665,44 @@ class UploadObjectRequest(_message.Message):
     object: ObjectToPut
     def __init__(self, object: _Optional[_Union[ObjectToPut, _Mapping]] = ..., data: _Optional[bytes] = ...) -> None: ...
 
+class UploadPartRequest(_message.Message):
+    __slots__ = ["data", "target"]
+    class Target(_message.Message):
+        __slots__ = ["number", "upload"]
+        NUMBER_FIELD_NUMBER: _ClassVar[int]
+        UPLOAD_FIELD_NUMBER: _ClassVar[int]
+        number: int
+        upload: MultipartUpload
+        def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., number: _Optional[int] = ...) -> None: ...
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    TARGET_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    target: UploadPartRequest.Target
+    def __init__(self, target: _Optional[_Union[UploadPartRequest.Target, _Mapping]] = ..., data: _Optional[bytes] = ...) -> None: ...
+
+class UploadPartResponse(_message.Message):
+    __slots__ = ["applied_index", "part"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    PART_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    part: Part
+    def __init__(self, part: _Optional[_Union[Part, _Mapping]] = ..., applied_index: _Optional[int] = ...) -> None: ...
+
 class WatchRequest(_message.Message):
-    __slots__ = ["after", "buckets", "from_oldest", "prefix", "progress_interval_ms"]
+    __slots__ = ["after", "buckets", "from_oldest", "kinds", "prefixes", "progress_interval_ms"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
     FROM_OLDEST_FIELD_NUMBER: _ClassVar[int]
-    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    KINDS_FIELD_NUMBER: _ClassVar[int]
+    PREFIXES_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
     after: Position
     buckets: _containers.RepeatedScalarFieldContainer[str]
     from_oldest: bool
-    prefix: str
+    kinds: _containers.RepeatedScalarFieldContainer[Change.Kind]
+    prefixes: _containers.RepeatedScalarFieldContainer[str]
     progress_interval_ms: int
-    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefix: _Optional[str] = ..., progress_interval_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ...) -> None: ...
 
 class WatchResponse(_message.Message):
     __slots__ = ["changes", "position"]
@@ -522,3 +711,6 @@ class WatchResponse(_message.Message):
     changes: _containers.RepeatedCompositeFieldContainer[Change]
     position: Position
     def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
+
+class WriteConsistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []

@@ -2,7 +2,7 @@ import Metadata
 import S3API
 
 /// What buckets want one target to hear.
-struct BucketRules {
+struct Subscriptions {
     struct Bucket {
         var info: BucketInfo
         var rules: [NotificationConfiguration.Rule]
@@ -32,10 +32,10 @@ struct BucketRules {
             let rules = (try? NotificationConfiguration(stored: bucket.document))?.rules.filter { $0.target == arn } ?? []
             if !rules.isEmpty { found[bucket.info.name] = Bucket(info: bucket.info, rules: rules) }
         }
-        for (name, bucket) in buckets where found[name]?.info.createdMilliseconds != bucket.info.createdMilliseconds {
+        for (name, bucket) in buckets where found[name]?.info.id != bucket.info.id {
             let reference = BucketReference(name: name, requiredOwner: nil)
             let present = try? await engine.getBucket(reference, read: .eventual)
-            if present?.createdMilliseconds != bucket.info.createdMilliseconds { deleted[name] = bucket }
+            if present?.id != bucket.info.id { deleted[name] = bucket }
         }
         (buckets, self.index, revision) = (found, index, newest)
     }

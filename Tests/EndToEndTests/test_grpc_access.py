@@ -1,0 +1,279 @@
+"""gRPC, transactions and renaming allow and tell no more than the same keys get by plain S3."""
+
+import itertools
+import time
+
+import pytest
+
+from support.clients import make_client, raw
+from support.cluster import wait_until
+from support.rpc import METHODS, Store, failure, messages
+from test_grpc import put, store  # noqa: F401
+from test_iam import allow, iam, policy, user  # noqa: F401
+from test_rename import fill
+
+DENIED = ("PERMISSION_DENIED", "AccessDenied")
+TAGS = [messages.Tag(key="scan", value="clean")]
+MOVING = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"]
+
+
+@pytest.fixture
+def grant(server, iam, user):
+    """Replaces the rights of `user`, and returns its store."""
+
+    def grant(*statements):
+        iam.put_user_policy(UserName=user[0], PolicyName="p", PolicyDocument=policy(*statements))
+        return Store(server.grpc_address, user[1])
+
+    return grant
+
+
+def denied(call):
+    return failure(call)[:2] == DENIED
+
+
+def changes(watch):
+    return (change for answer in watch for change in answer.changes)
+
+
+def rest_of(watch):
+    """What a watch still tells, and how it fails."""
+    told = []
+    return told, failure(lambda: told.extend(changes(watch)))[:2]
+
+
+def enable_lists(s3, bucket):
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
+
+
+@pytest.mark.parametrize("prefix, allowed", [("closed/", set()), ("open/", {"GetObject", "DownloadObject", "ListObjects", "check"})])
+def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, allowed):
+    reader = grant(
+        allow("s3:GetObject", f"{bucket}/open/*"), allow("s3:ListBucket", bucket, Condition={"StringLike": {"s3:prefix": "open/*"}}))
+    whole, folder, target = {"bucket": bucket}, {"bucket": bucket, "prefix": prefix}, {"bucket": bucket, "key": f"{prefix}a"}
+    etag = store.PutObject(object=target, data=b"body").etag
+    upload = store.CreateMultipartUpload(**target).upload
+    head = messages.UploadPartRequest(target={"upload": upload, "number": 1})
+    part = store.UploadPart(stream=iter([head])).part
+    requests = {
+        "CreateBucket": {"bucket": f"{bucket}-x"}, "DeleteBucket": whole, "GetBucket": whole, "ListBuckets": {},
+        "SetBucketVersioning": {**whole, "versioning": "ENABLED"},
+        "PutObject": {"object": target, "data": b"x"}, "UploadObject": {"stream": iter([messages.UploadObjectRequest(object=target)])},
+        "GetObject": target, "DownloadObject": target, "DeleteObject": target, "SetObjectTags": {**target, "tags": TAGS},
+        "RenameObject": {**target, "new_key": "open/b"}, "RenamePrefix": {**folder, "new_prefix": "other/"},
+        "ListObjects": folder, "ListObjectVersions": folder, "ListMultipartUploads": folder,
+        "CreateMultipartUpload": target, "UploadPart": {"stream": iter([head])}, "ListParts": {"upload": upload},
+        "CompleteMultipartUpload": {"upload": upload, "parts": [part]}, "AbortMultipartUpload": {"upload": upload},
+        "Commit": {"operations": [{"delete": target}]}, "Watch": {"buckets": [bucket], "prefixes": [prefix]},
+    }
+    operations = {
+        "check": target, "put": requests["PutObject"], "delete": target, "set_tags": requests["SetObjectTags"],
+        "set_attributes": {**target, "etag": etag},
+    }
+    assert set(requests) == set(METHODS) and set(operations) == set(messages.Operation.DESCRIPTOR.fields_by_name)
+
+    def call(name):
+        if name in operations:
+            return reader.Commit(operations=[{name: operations[name]}])
+        answer = getattr(reader, name)(**requests[name])
+        return next(answer) if METHODS[name].server_streaming else answer
+
+    def state():
+        return store.GetObject(**target), store.GetBucket(**whole), store.ListMultipartUploads(**whole)
+
+    before = state()
+    for name in (*requests, *operations):
+        assert call(name) if name in allowed else denied(lambda: call(name)), name
+    assert state() == before
+
+
+# Watch
+
+
+def test_a_watch_needs_the_right_to_each_prefix(grant, bucket):
+    watcher = grant(allow("s3:ListBucketVersions", bucket, Condition={"StringLike": {"s3:prefix": "open/*"}}))
+    next(watcher.Watch(buckets=[bucket], prefixes=["open/a", "open/b"]))
+    for prefixes in (["open/", "closed/"], ["closed/", "open/"], ["open/", ""]):
+        assert denied(lambda: next(watcher.Watch(buckets=[bucket], prefixes=prefixes)))
+
+
+def test_a_watch_tells_nothing_of_another_bucket_of_the_name(server):
+    alice, bob, name = Store(server.grpc_address, "alice"), Store(server.grpc_address, "bob"), "handed-on"
+
+    def use(owner, key):
+        owner.CreateBucket(bucket=name)
+        owner.PutObject(**put(name, key))
+        owner.DeleteObject(bucket=name, key=key)
+
+    use(alice, "earlier")
+    alice.DeleteBucket(bucket=name)
+    use(bob, "own")
+    watch = bob.Watch(buckets=[name], from_oldest=True)
+    assert [change.key for change in itertools.islice(changes(watch), 3)] == ["", "own", "own"]
+    bob.DeleteBucket(bucket=name)
+    use(alice, "later")
+    told, end = rest_of(watch)
+    # That depends on whether the node looks before the name is taken again.
+    assert end in (DENIED, ("NOT_FOUND", "NoSuchBucket"))
+    assert {change.kind for change in told} <= {messages.Change.BUCKET_DELETED}
+    alice.DeleteBucket(bucket=name)
+
+
+def test_the_deletion_of_a_bucket_is_the_last_that_is_told(store):
+    for _ in range(3):
+        store.CreateBucket(bucket="short-lived")
+        watch = store.Watch(buckets=["short-lived"])
+        next(watch)
+        store.DeleteBucket(bucket="short-lived")
+        told, end = rest_of(watch)
+        assert ([change.kind for change in told], end) == ([messages.Change.BUCKET_DELETED], ("NOT_FOUND", "NoSuchBucket"))
+
+
+@pytest.mark.parametrize("revoked", ["key", "user's policy", "bucket's policy"])
+def test_a_watch_tells_nothing_after_a_revocation(store, s3, iam, user, grant, bucket, revoked):
+    right = allow("s3:ListBucketVersions", bucket)
+    watch = grant(right).Watch(buckets=[bucket])
+    next(watch)
+    if revoked == "key":
+        iam.delete_access_key(UserName=user[0], AccessKeyId=user[1][0])
+    elif revoked == "user's policy":
+        iam.delete_user_policy(UserName=user[0], PolicyName="p")
+    else:
+        arn = iam.get_user(UserName=user[0])["User"]["Arn"]
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy({**right, "Effect": "Deny", "Principal": {"AWS": arn}}))
+    store.PutObject(**put(bucket, "secret"))
+    assert rest_of(watch) == ([], ("UNAUTHENTICATED", "InvalidAccessKeyId") if revoked == "key" else DENIED)
+
+
+def test_a_watch_ends_when_its_right_expires(grant, bucket):
+    end = int(time.time()) + 3
+    watcher = grant(allow("s3:ListBucketVersions", bucket, Condition={"NumericLessThan": {"aws:EpochTime": str(end)}}))
+    # On a machine that stalls it is refused from the start, which ends the same way.
+    watch = watcher.Watch(buckets=[bucket], timeout=30)
+    assert rest_of(watch) == ([], DENIED)
+    assert time.time() >= end - 1
+
+
+# Renaming
+
+
+def test_tags_and_storage_class_decide_where_an_object_may_go(server, s3, user, grant, bucket):
+    s3.put_object(Bucket=bucket, Key="in/x", Tagging="scan=clean", StorageClass="REDUCED_REDUNDANCY")
+    source, writing = allow("s3:*", bucket, f"{bucket}/in/*"), ["s3:PutObject", "s3:PutObjectTagging"]
+    pretence = {"x-amz-rename-source": "in/x", "x-amz-tagging": "scan=pending", "x-amz-storage-class": "STANDARD"}
+
+    def only(wanted):
+        return allow(writing, f"{bucket}/out/*", Condition={"StringEqualsIfExists": wanted})
+
+    for destination in (
+        allow("s3:PutObject", f"{bucket}/out/*"), only({"s3:RequestObjectTag/scan": "pending"}), only({"s3:x-amz-storage-class": "STANDARD"}),
+    ):
+        mover = grant(source, destination)
+        assert denied(lambda: mover.RenameObject(bucket=bucket, key="in/x", new_key="out/x"))
+        assert denied(lambda: mover.RenamePrefix(bucket=bucket, prefix="in/", new_prefix="out/"))
+        reply = raw(server, "PUT", f"/{bucket}/out/x?renameObject", pretence, access_key=user[1][0], secret_key=user[1][1])
+        assert reply.code == "AccessDenied"
+    mover = grant(source, only({"s3:RequestObjectTag/scan": "clean", "s3:x-amz-storage-class": "REDUCED_REDUNDANCY"}))
+    mover.RenameObject(bucket=bucket, key="in/x", new_key="out/x")
+
+
+def test_an_object_may_go_where_its_tag_is_demanded(store, grant, bucket):
+    store.PutObject(**put(bucket, "in/x", tags=TAGS))
+    mover = grant(
+        allow("s3:*", bucket, f"{bucket}/in/*"),
+        allow(["s3:PutObject", "s3:PutObjectTagging"], f"{bucket}/out/*", Condition={"StringEquals": {"s3:RequestObjectTag/scan": "clean"}}))
+    # Its request is decided before the object is known, and names no tag (docs/access.md).
+    assert denied(lambda: mover.RenameObject(bucket=bucket, key="in/x", new_key="out/x"))
+    assert mover.RenamePrefix(bucket=bucket, prefix="in/", new_prefix="out/").count == 1
+
+
+def test_a_public_object_moves_only_for_those_who_may_publish(s3, grant, bucket):
+    enable_lists(s3, bucket)
+    s3.put_object(Bucket=bucket, Key="in/x", ACL="public-read")
+    renames = (
+        lambda: mover.RenameObject(bucket=bucket, key="in/x", new_key="out/x"),
+        lambda: mover.RenamePrefix(bucket=bucket, prefix="in/", new_prefix="out/"))
+    mover = grant(allow(MOVING, bucket, f"{bucket}/*"))
+    assert all(map(denied, renames))
+    grant(allow([*MOVING, "s3:PutObjectAcl"], bucket, f"{bucket}/*"))
+    s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+    assert all(map(denied, renames))
+    s3.delete_public_access_block(Bucket=bucket)
+    renames[0]()
+
+
+def test_a_prefix_has_500_objects_where_policies_decide(store, s3, grant, bucket):
+    mover = grant(allow(MOVING, bucket, f"{bucket}/*"))
+    fill(store, bucket, [f"a/{number}" for number in range(500)] + ["b/more"])
+    assert mover.RenamePrefix(bucket=bucket, prefix="a/", new_prefix="b/").count == 500
+    assert failure(lambda: mover.RenamePrefix(bucket=bucket, prefix="b/", new_prefix="c/"))[0] == "INVALID_ARGUMENT"
+    assert store.RenamePrefix(bucket=bucket, prefix="b/", new_prefix="c/").count == 501
+    enable_lists(s3, bucket)
+    assert failure(lambda: store.RenamePrefix(bucket=bucket, prefix="c/", new_prefix="d/"))[0] == "INVALID_ARGUMENT"
+
+
+# What answers give away
+
+
+def test_a_check_does_not_tell_a_stranger_what_is_missing(server, s3, bucket):
+    enable_lists(s3, bucket)
+    s3.put_object(Bucket=bucket, Key="hidden")
+    stranger = Store(server.grpc_address, "bob")
+    for key, conditions in itertools.product(("hidden", "missing"), ({}, {"if_absent": True}, {"if_match": ["*"]})):
+        assert denied(lambda: stranger.Commit(operations=[{"check": {"bucket": bucket, "key": key, "conditions": conditions}}]))
+
+
+def test_tags_are_told_to_those_who_may_read_them(store, grant, bucket):
+    reader = grant(allow(["s3:GetObject", "s3:ListBucketVersions"], bucket, f"{bucket}/*"), allow("s3:GetObjectTagging", f"{bucket}/open"))
+    watch = reader.Watch(buckets=[bucket])
+    next(watch)
+    for key, expected in (("open", TAGS), ("closed", [])):
+        store.PutObject(**put(bucket, key, b"x", tags=TAGS))
+        target = {"bucket": bucket, "key": key}
+        for answer in (reader.GetObject(**target), reader.GetObject(**target, without_body=True), next(reader.DownloadObject(**target))):
+            assert list(answer.object.attributes.tags) == expected
+        assert list(next(changes(watch)).tags) == expected
+    watch.cancel()
+
+
+def test_comparing_an_etag_is_reading(server, store, user, grant, bucket):
+    etag = store.PutObject(**put(bucket, "pin", b"1234", tags=TAGS)).etag
+    store.PutObject(**put(bucket, "in/x"))
+    guesser = grant(allow(["s3:GetObjectTagging", "s3:PutObject"], f"{bucket}/*"), allow("s3:*", f"{bucket}/in/*"))
+    target = {"bucket": bucket, "key": "pin"}
+
+    def rename(guess):
+        headers = {"x-amz-rename-source": "in/x", "if-none-match": guess}
+        return raw(server, "PUT", f"/{bucket}/pin?renameObject", headers, access_key=user[1][0], secret_key=user[1][1]).code
+
+    guesser.Commit(operations=[{"check": {**target, "tags": TAGS}}])
+    assert rename("*") == "PreconditionFailed"
+    for guess in (etag, "0" * 32):
+        assert denied(lambda: guesser.Commit(operations=[{"check": {**target, "tags": TAGS, "conditions": {"if_match": [guess]}}}]))
+        assert denied(lambda: guesser.Commit(operations=[{"set_attributes": {**target, "etag": guess}}]))
+        assert rename(guess) == "AccessDenied"
+
+
+def test_the_log_has_refusals_and_changes_of_access(own_server):
+    def wait_for_line(*texts):
+        wait_until(lambda: any(all(text in line for text in texts) for _, line in own_server.lines), 20, own_server.log_tail)
+
+    s3 = make_client(own_server.start())
+    s3.create_bucket(Bucket="audited")
+    s3.put_object(Bucket="audited", Key="k")
+    assert denied(lambda: Store(own_server.grpc_address, "bob").GetBucket(bucket="audited"))
+    wait_for_line("gRPC access denied", "BOBACCESSKEY", "GetBucket", "127.0.0.1")
+    failure(Store(own_server.grpc_address, ("rustfsadmin", "guessed")).ListBuckets)
+    wait_for_line("gRPC authentication refused", "rustfsadmin", "127.0.0.1")
+    assert "guessed" not in own_server.log_tail()
+    assert 'rustfs_metadata_grpc_calls_total{status="unauthenticated"} 1' in own_server.admin("/metrics")[1]
+    for method, arguments in {
+        "put_bucket_policy": {"Policy": policy(allow("s3:GetObject", "audited/*", Principal="*"))}, "delete_bucket_policy": {},
+        "put_bucket_ownership_controls": {"OwnershipControls": {"Rules": [{"ObjectOwnership": "ObjectWriter"}]}},
+        "put_bucket_acl": {"ACL": "private"}, "put_object_acl": {"Key": "k", "ACL": "private"}, "delete_bucket_ownership_controls": {},
+        "put_public_access_block": {"PublicAccessBlockConfiguration": {"BlockPublicAcls": True}}, "delete_public_access_block": {},
+        "put_bucket_cors": {"CORSConfiguration": {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]}},
+        "delete_bucket_cors": {},
+    }.items():
+        getattr(s3, method)(Bucket="audited", **arguments)
+        wait_for_line("S3 access changed", s3.meta.method_to_api_mapping[method], "rustfsadmin", "/audited")
