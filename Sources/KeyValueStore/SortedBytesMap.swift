@@ -47,7 +47,8 @@ extension SortedBytesMap {
     /// A leaf holds records (`keys[i]` → `values[i]`). A branch holds children, and `keys[i]` is at most the smallest key
     /// below `children[i]` and above every key below `children[i - 1]`; `keys[0]` is not read.
     struct Node: Sendable {
-        static var capacity: Int { 64 }
+        /// Small, because the first write after a savepoint copies the nodes on its path.
+        static var capacity: Int { 15 }
 
         var keys: [[UInt8]] = []
         var values: [Value] = []
@@ -84,8 +85,8 @@ extension SortedBytesMap {
             if isLeaf {
                 // Most batches have a few records in each family: to grow from one to these would take five allocations.
                 if keys.isEmpty {
-                    keys.reserveCapacity(16)
-                    values.reserveCapacity(16)
+                    keys.reserveCapacity(Node.capacity + 1)
+                    values.reserveCapacity(Node.capacity + 1)
                 }
                 let (index, found) = search(key)
                 if found {

@@ -48,8 +48,8 @@ extension MetadataService {
 
     /// RFC 7617. Neither of the two keys can have a colon in it that matters: the first one divides them.
     private static func basic(_ field: String) -> (accessKey: String, secretKey: [UInt8])? {
-        let parts = field.split(separator: " ", maxSplits: 1)
-        guard parts.count == 2, parts[0].lowercased() == "basic", let bytes = Base64.decode(parts[1].utf8),
+        let scheme = "basic "
+        guard ASCIICase.hasPrefix(field, scheme), let bytes = Base64.decode(Array(field.utf8.dropFirst(scheme.utf8.count))),
             let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
         else { return nil }
         return (String(decoding: bytes[..<colon], as: UTF8.self), Array(bytes[(colon + 1)...]))

@@ -6,10 +6,13 @@ import SwiftProtobuf
 
 /// A stretch of the change feed, encoded once for all whom it is told.
 struct EncodedChanges: Sendable {
-    private struct Change {
+    /// A class: each watcher looks at each change, and should copy none.
+    private final class Change: Sendable {
         let listed: ListedChange
         /// Its end in `bytes`; its beginning is that of the one before.
         let end: Int
+
+        init(listed: ListedChange, end: Int) { (self.listed, self.end) = (listed, end) }
     }
 
     /// What a watcher is told of a change.
@@ -47,19 +50,25 @@ struct EncodedChanges: Sendable {
         after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
     ) throws(GRPCStatus) -> GRPCEncodedMessage? {
         var message = ByteBuffer()
-        var begin = 0
+        // Whole changes that follow one another are copied together.
+        var run = 0..<0
+        func endRun(at end: Int) {
+            if !run.isEmpty { message.writeBytes(bytes.readableBytesView[run]) }
+            run = end..<end
+        }
         for change in changes {
-            defer { begin = change.end }
-            if let position, change.listed.position <= position { continue }
-            switch try sight(change.listed.record) {
-            case .nothing: break
-            case .whole: message.writeBytes(bytes.readableBytesView[begin..<change.end])
+            let isNew = position.map { $0 < change.listed.position } ?? true
+            switch isNew ? try sight(change.listed.record) : .nothing {
+            case .whole: run = run.lowerBound..<change.end
+            case .nothing: endRun(at: change.end)
             case .withoutTags:
+                endRun(at: change.end)
                 var listed = change.listed
                 listed.record.tags = []
                 message.writeBytes(try encode(listed))
             }
         }
+        endRun(at: run.upperBound)
         guard message.readableBytes > 0 else { return nil }
         message.writeBytes(try Self.encode(progress))
         return GRPCEncodedMessage(encoded: message)

@@ -79,9 +79,10 @@ extension MetadataService {
         switch outcome {
         case .committed(let replies):
             return .with {
+                let appliedIndex = appliedIndex
                 $0.appliedIndex = appliedIndex
                 $0.results = zip(origins, replies).filter { !$0.0.isGuard }
-                    .map { RPCCommitResponse.Result(steps[$0.0.place], $0.1, appliedIndex: appliedIndex) }
+                    .map { RPCCommitResponse.Result(steps[$0.0.place].operation, $0.1, appliedIndex: appliedIndex) }
             }
         case .refused(let change, let error):
             place = origins[change].place
@@ -171,9 +172,9 @@ private struct Step: Sendable {
 }
 
 extension RPCCommitResponse.Result {
-    fileprivate init(_ step: Step, _ reply: MetadataReply, appliedIndex: UInt64) {
+    fileprivate init(_ operation: RPCOperation.OneOf_Operation, _ reply: MetadataReply, appliedIndex: UInt64) {
         self.init()
-        switch (step.operation, reply) {
+        switch (operation, reply) {
         case (.put, .put(let result)): put = RPCPutObjectResponse(result, appliedIndex: appliedIndex)
         case (.delete, .deleted(let result)): delete = RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
         default: break

@@ -55,13 +55,15 @@ extension MetadataService {
             guard isAtEnd else { continue }
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
+            if let pause = written?.millisecondsAgo, pause < Self.messageMillisecondsMin {
+                try? await Task.sleep(for: .milliseconds(Self.messageMillisecondsMin - pause))
+                // Under load there is more by now, and to wait for it would cost two tasks.
+                if appliedIndex > next.end.index { continue }
+            }
             let silence = written?.millisecondsAgo ?? 0
             await engine.awaitChange(
                 after: next.end.index,
                 milliseconds: min(interval - min(silence, interval), Watcher<Engine>.decisionMilliseconds))
-            if let pause = written?.millisecondsAgo, pause < Self.messageMillisecondsMin {
-                try? await Task.sleep(for: .milliseconds(Self.messageMillisecondsMin - pause))
-            }
         }
     }
 

@@ -19,7 +19,8 @@ package enum Base64 {
     }
 
     /// `nil` for anything that `encode` would not have written: a foreign character, wrong padding, bits beyond the last byte.
-    package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
+    @specialized(where Text == [UInt8])
+    package static func decode<Text: Collection<UInt8>>(_ text: Text) -> [UInt8]? {
         guard text.count.isMultiple(of: 4) else { return nil }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(text.count / 4 * 3)
