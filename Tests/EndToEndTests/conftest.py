@@ -97,9 +97,9 @@ def empty_bucket(client, name):
     for page in client.get_paginator("list_object_versions").paginate(Bucket=name):
         found = page.get("Versions", []) + page.get("DeleteMarkers", [])
         entries = [{"Key": entry["Key"], "VersionId": entry["VersionId"]} for entry in found]
-        if len(entries) > 100:
+        # XML cannot have every key.
+        if len(entries) > 100 and all(entry["Key"].isprintable() for entry in entries):
             client.delete_objects(Bucket=name, Delete={"Objects": entries, "Quiet": True})
             continue
-        # XML cannot have every key.
         for entry in entries:
             client.delete_object(Bucket=name, **entry)

@@ -42,7 +42,12 @@ struct RewindBucket: AdminCommand {
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
         var rewind = Rewind(bucket: bucket, prefix: prefix, to: to, isDone: yes)
-        var request = RewindRequest(bucket: bucket, prefix: prefix, to: to, index: nil, after: nil, perform: yes)
+        var request = RewindRequest(bucket: bucket, prefix: prefix, to: to, index: nil, after: nil, perform: false)
+        if yes {
+            // The index first, by a request that changes nothing: only with it can one whose answer was lost be repeated.
+            request.index = try await ask(request, client).index
+            request.perform = true
+        }
         repeat {
             let page = try await ask(request, client)
             rewind.add(page, keysShownMax: allKeys ? .max : Self.keysShownMax)
@@ -117,13 +122,13 @@ private struct Rewind: Encodable {
         for key in page.keys {
             let amount = Self.amount(key.outcome)
             self[keyPath: amount].keys += 1
-            self[keyPath: amount].bytes += key.bytes
+            self[keyPath: amount].bytes &+= key.bytes
             if self[keyPath: amount].keys <= keysShownMax { keys.append(key) }
         }
     }
 
     var progress: String {
-        let bytes = bringBack.bytes + replace.bytes
+        let bytes = bringBack.bytes &+ replace.bytes
         return "\(bringBack.keys) to bring back, \(replace.keys) to replace, \(remove.keys) to remove, \(Amount.bytes(bytes))"
     }
 
