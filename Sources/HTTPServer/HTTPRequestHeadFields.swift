@@ -45,6 +45,10 @@ extension HTTPRequestHeadFields {
         var contentLength: UInt64?
         var isChunked = false
         for (name, value) in headers {
+            if value.utf8.count > Self.nonASCIIByteCountMax, value.utf8.count(where: { $0 >= 0x80 }) > Self.nonASCIIByteCountMax
+            {
+                return nil
+            }
             switch name.utf8.count {
             case 4 where name.equalsIgnoringCase("host"):
                 hostCount += 1
@@ -80,6 +84,9 @@ extension HTTPRequestHeadFields {
             keepsAlive = false
         }
     }
+
+    /// Of one value. To hash or compare a text normalizes it, which takes seconds for 60 KB of combining marks.
+    private static let nonASCIIByteCountMax = 4096
 
     /// Only visible ASCII (RFC 3986): a key's other bytes are percent-encoded.
     private static func isUnambiguous(target: String) -> Bool {

@@ -8,6 +8,7 @@ import threading
 import time
 
 import pytest
+import requests
 
 from support.clients import connect, error_of, head_bytes, make_client, raw, signed_headers
 from support.server import wait_for, write_configuration
@@ -302,3 +303,9 @@ def test_a_request_for_an_annotation_is_none_for_its_object(server, s3, bucket, 
     s3.put_object(Bucket=bucket, Key="k", Body=b"body")
     assert raw(server, method, f"/{bucket}/k?annotation&annotationName=x").code == "NotImplemented"
     assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"body"
+
+
+def test_a_header_of_combining_marks_is_refused_before_it_is_compared(server):
+    value = "a" + "\u0301" * 15_000 + "\u0316" * 15_000
+    answer = requests.get(f"{server.s3_url}/bucket/k", headers={"x-amz-content-sha256": value.encode()}, timeout=30)
+    assert (answer.status_code, "<Code>BadRequest</Code>" in answer.text) == (400, True)
