@@ -20,7 +20,7 @@ extension GRPCConnection {
             end(call, .deadlineExceeded)
             return
         }
-        if let refusal = call.method?.shape.refusal(of: message) { return end(call, refusal) }
+        if let refusal = call.method?.shape?.refusal(of: message) { return end(call, refusal) }
         switch call.method?.handler {
         case .unary(let reply):
             call.phase = .running

@@ -7,8 +7,11 @@ import SwiftProtobuf
 /// The length of a message does not bound it: two bytes can stand for a structure of hundreds, and messages are decoded on an event loop.
 struct GRPCMessageShape: Sendable {
     private enum Field: Sendable {
-        case message(GRPCMessageShape)
+        case message(GRPCMessageShape, isRepeated: Bool)
         case text
+        /// Of a map, which the decoder hashes.
+        case key
+        case bytes
         /// A packed list, in which each byte may be a number.
         case numbers
     }
@@ -18,14 +21,20 @@ struct GRPCMessageShape: Sendable {
     /// Of a message and all that are in it.
     private static let fieldCountMax = 100_000
     private static let textByteCountMax = 32 << 10
+    /// To hash or compare a text normalizes it, which takes quadratic time in a run of combining marks.
+    private static let nonASCIIRunMax = 2048
+    /// Whatever so short a message holds costs little.
+    private static let shortByteCountMax = 512
     /// Deeper types are refused when the server starts. So are recursive ones.
     private static let depthMax = 16
 
-    /// By number. The others are bytes, or unknown.
+    /// By number. The others are unknown.
     private var fields: [UInt64: Field] = [:]
 
-    /// Of a message that has no others in it.
-    init() {}
+    /// For methods without a description: their requests must be short.
+    static let short = GRPCMessageShape()
+
+    private init() {}
 
     /// The shapes of the requests of a service, by method.
     /// - Parameter descriptorSet: as of `GRPCReflection`.
@@ -53,49 +62,70 @@ struct GRPCMessageShape: Sendable {
         for field in type.field {
             fields[UInt64(field.number)] =
                 switch field.type {
-                case .message: .message(try GRPCMessageShape(field.typeName, types, depth: depth + 1))
-                case .string: .text
-                case .bytes: nil
+                case .message:
+                    .message(
+                        try GRPCMessageShape(field.typeName, types, depth: depth + 1), isRepeated: field.label == .repeated)
+                case .string: type.options.mapEntry && field.number == 1 ? .key : .text
+                case .bytes: .bytes
                 default: .numbers
                 }
         }
     }
 
-    /// - Returns: nil: the message may be decoded. Whether it is well-formed is for the decoder to say.
+    /// - Returns: nil: the message may be decoded.
     func refusal(of message: ByteBuffer) -> GRPCStatus? {
         var count = 0
-        // A short message can break none of the limits.
-        if message.readableBytes <= Self.ownFieldCountMax || fits(message, &count) { return nil }
+        if message.readableBytes <= Self.shortByteCountMax { return nil }
+        if fields.isEmpty { return GRPCStatus(.invalidArgument, "This call takes at most \(Self.shortByteCountMax) bytes.") }
+        if fits(message, &count) { return nil }
         return GRPCStatus(
             .invalidArgument,
-            "A message has at most \(Self.fieldCountMax) fields, \(Self.ownFieldCountMax) in one list, and texts of "
-                + "\(Self.textByteCountMax) bytes.")
+            "A message must be well-formed, with at most \(Self.fieldCountMax) fields, \(Self.ownFieldCountMax) in one list, "
+                + "texts of \(Self.textByteCountMax) bytes of which \(Self.nonASCIIRunMax) in a row are not ASCII, and ASCII keys."
+        )
     }
 
-    /// Walks the wire format, as far as the decoder would.
+    /// Walks the wire format. What the decoder might read in another way does not fit.
     private func fits(_ message: ByteBuffer, _ count: inout Int) -> Bool {
         var (rest, ownCount) = (message, 0)
-        while let tag = rest.readVarint(), tag >> 3 > 0 {
+        var singleMessages: [UInt64] = []
+        while rest.readableBytes > 0 {
+            guard let tag = rest.readVarint() else { return false }
+            let (number, wireType) = (tag >> 3, tag & 7)
             var weight = 1
-            switch tag & 7 {
-            case 0: guard rest.readVarint() != nil else { return true }
-            case 1, 5: guard rest.readSlice(length: tag & 7 == 1 ? 8 : 4) != nil else { return true }
-            case 2:
+            switch (wireType, fields[number]) {
+            case (0, nil), (0, .numbers?): guard rest.readVarint() != nil else { return false }
+            case (1, nil), (1, .numbers?), (5, nil), (5, .numbers?):
+                guard rest.readSlice(length: wireType == 1 ? 8 : 4) != nil else { return false }
+            case (2, let field):
                 guard let length = rest.readVarint(), let value = rest.readSlice(length: Int(clamping: length)) else {
-                    return true
+                    return false
                 }
-                switch fields[tag >> 3] {
-                case .message(let shape)?: guard shape.fits(value, &count) else { return false }
-                case .text?: guard value.readableBytes <= Self.textByteCountMax else { return false }
+                switch field {
+                case .message(let shape, let isRepeated)?:
+                    // The decoder would merge a second one into a copy of the first.
+                    guard !singleMessages.contains(number), shape.fits(value, &count) else { return false }
+                    if !isRepeated { singleMessages.append(number) }
+                case .text?: guard Self.isText(value, nonASCIIRunMax: Self.nonASCIIRunMax) else { return false }
+                case .key?: guard Self.isText(value, nonASCIIRunMax: 0) else { return false }
                 case .numbers?: weight += value.readableBytes
-                case nil: break
+                case .bytes?, nil: break
                 }
-            // The start and the end of a group.
-            case 3, 4: break
-            default: return true
+            default: return false
             }
             (ownCount, count) = (ownCount + weight, count + weight)
             guard ownCount <= Self.ownFieldCountMax, count <= Self.fieldCountMax else { return false }
+        }
+        return true
+    }
+
+    private static func isText(_ value: ByteBuffer, nonASCIIRunMax: Int) -> Bool {
+        let bytes = value.readableBytesUInt8Span
+        guard bytes.count <= textByteCountMax else { return false }
+        var run = 0
+        for index in bytes.indices {
+            run = bytes[index] < 0x80 ? 0 : run + 1
+            guard run <= nonASCIIRunMax else { return false }
         }
         return true
     }

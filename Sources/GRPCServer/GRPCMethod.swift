@@ -7,10 +7,16 @@ package struct GRPCService: Sendable {
     package var name: String
     package var methods: [String: GRPCMethod]
 
-    /// For requests that have no lists of messages in them.
+    /// For handlers that bound the work of decoding by themselves.
     package init(name: String, methods: [String: GRPCMethod]) {
         self.name = name
         self.methods = methods
+    }
+
+    /// For requests that have no more than a name in them.
+    init(name: String, ofShortRequests methods: [String: GRPCMethod]) {
+        self.init(name: name, methods: methods)
+        for method in methods.keys { self.methods[method]?.shape = .short }
     }
 
     /// - Parameters:
@@ -41,7 +47,8 @@ package struct GRPCMethod: Sendable {
     }
 
     let handler: Handler
-    fileprivate(set) var shape = GRPCMessageShape()
+    /// Nil: only the length of its requests is bounded.
+    fileprivate(set) var shape: GRPCMessageShape?
     fileprivate(set) var onFailure: (@Sendable (GRPCStatus, GRPCContext) -> Void)?
     /// See `endless`.
     private(set) var isEndless = false

@@ -10,7 +10,7 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
     /// - Returns: nil when the client has sent its last one.
     package func next() async throws(GRPCStatus) -> Request? {
         guard let bytes = try await stream.next() else { return nil }
-        if let refusal = stream.call.method?.shape.refusal(of: bytes) { throw refusal }
+        if let refusal = stream.call.method?.shape?.refusal(of: bytes) { throw refusal }
         return try Request(decoding: bytes)
     }
 }

@@ -61,11 +61,12 @@ extension MetadataService {
         for (index, step) in steps.enumerated() {
             place = index
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
-            if step.request.right?.dependsOnObject == true {
+            let looking = try await looking(for: step)
+            if looking.request.right?.dependsOnObject == true {
                 guard !written.contains(name) else {
                     throw .accessDenied("The right to this depends on the object, which the same transaction changes before.")
                 }
-                changes.append(.checkObject(try await check(step)))
+                changes.append(.checkObject(try await check(looking)))
                 origins.append((index, true))
             }
             if step.changesObject { written.insert(name) }
@@ -90,6 +91,15 @@ extension MetadataService {
             if origins[change].isGuard { throw .accessChanged }
             throw access.hidingMissingKeys(S3Error(error, for: request), from: request)
         }
+    }
+
+    /// The step with the request by which it looks at its object. New attributes keep the bytes, as a copy does: that is reading.
+    private func looking(for step: Step) async throws(S3Error) -> Step {
+        guard case .setAttributes = step.operation else { return step }
+        var step = step
+        (step.request.operation, step.request.right) = (.headObject, nil)
+        step.request = try await permitted(step.request) { $0 }
+        return step
     }
 
     /// That the object is still as it was when it had a word in who may do this.

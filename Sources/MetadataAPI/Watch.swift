@@ -32,7 +32,8 @@ extension MetadataService {
             }
         } catch { throw GRPCStatus(error) }
 
-        let interval = message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : UInt64(message.progressIntervalMs)
+        let interval =
+            message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : UInt64(max(100, message.progressIntervalMs))
         // The first message comes at once.
         var written: ContinuousClock.Instant?
         var isAtEnd = false
@@ -97,6 +98,8 @@ private struct Watcher<Engine: MetadataEngine>: Sendable {
     private let names: Set<String>
     private let prefixes: [[UInt8]]
     private let kinds: Set<RPCChange.Kind>
+    /// The caller knows an earlier state, and must miss nothing since.
+    private let goesOn: Bool
 
     /// What admitted the caller to each bucket; also to one that has gone since, whose last changes may still be to tell.
     private var requests: [BucketID: S3Request] = [:]
@@ -111,6 +114,8 @@ private struct Watcher<Engine: MetadataEngine>: Sendable {
         guard (1...Self.decisionCountMax).contains(message.buckets.count * max(1, message.prefixes.count)) else {
             throw .invalid("buckets times prefixes must be 1 to \(Self.decisionCountMax)")
         }
+        for name in message.buckets { try BucketName.validate(name) }
+        goesOn = message.hasAfter
         names = Set(message.buckets)
         prefixes = message.prefixes.isEmpty ? [[]] : message.prefixes.map { Array($0.utf8) }
         kinds = Set(message.kinds)
@@ -159,12 +164,21 @@ private struct Watcher<Engine: MetadataEngine>: Sendable {
     }
 
     func sight(of record: ChangeRecord) throws(GRPCStatus) -> EncodedChanges.Sight {
-        guard let place = requests.index(forKey: record.bucketID), kinds.isEmpty || kinds.contains(RPCChange.Kind(record.kind)),
+        guard kinds.isEmpty || kinds.contains(RPCChange.Kind(record.kind)),
             prefixes.contains(where: { record.key.starts(with: $0) })
         else { return .nothing }
+        guard let place = requests.index(forKey: record.bucketID) else {
+            guard goesOn, names.contains(record.bucket) else { return .nothing }
+            throw GRPCStatus(
+                S3Error(MetadataError(.historyChanged, "the bucket was made anew: list it, and follow it from there")))
+        }
         if record.tags.isEmpty { return .whole }
+        var request = requests.values[place]
+        if let version = record.versionID, version != .null {
+            request.query.items.append(S3Query.Item(name: "versionId", value: Array(version.text.utf8)))
+        }
         do throws(S3Error) {
-            return try service.access.mayReadTags(of: record.key, nil, by: requests.values[place]) ? .whole : .withoutTags
+            return try service.access.mayReadTags(of: record.key, nil, by: request) ? .whole : .withoutTags
         } catch { throw GRPCStatus(error) }
     }
 }

@@ -140,6 +140,12 @@ def test_limits_of_messages(server, store, bucket):
         lambda: nobody.Commit(operations=[messages.Operation(check={"tags": [{}] * 1000})] * 101),
         lambda: nobody.PutObject(**put(bucket, "k", user_metadata={str(number): "" for number in range(10_101)})),
         lambda: nobody.GetObject(bucket=bucket, key="k" * 32_769),
+        lambda: nobody.GetObject(bucket=bucket, key="a" + "\u0301" * 1025),
+        lambda: nobody.PutObject(**put(bucket, "k", user_metadata={"a" + "\u0301" * 500: ""})),
+        lambda: nobody.channel.unary_unary("/grpc.health.v1.Health/Check")(b"\x0a\x00" * 300),
+        # One field again and again, and a text as a number.
+        lambda: nobody.channel.unary_unary("/rustfs.metadata.v1.Metadata/PutObject")(b"\x0a\x00" * 300),
+        lambda: nobody.channel.unary_unary("/rustfs.metadata.v1.Metadata/GetObject")(b"\x08\x00" * 300),
         lambda: next(nobody.Watch(kinds=[1] * 10_101)),
         lambda: nobody.UploadObject(stream=iter([messages.UploadObjectRequest(object={"key": "k" * 32_769})])),
     ):

@@ -277,3 +277,42 @@ def test_the_log_has_refusals_and_changes_of_access(own_server):
     }.items():
         getattr(s3, method)(Bucket="audited", **arguments)
         wait_for_line("S3 access changed", s3.meta.method_to_api_mapping[method], "rustfsadmin", "/audited")
+
+
+def test_a_renaming_neither_shows_tags_nor_passes_a_rule_for_lists(s3, grant, bucket):
+    enable_lists(s3, bucket)
+    s3.put_object(Bucket=bucket, Key="in/tagged", Tagging="scan=clean")
+    s3.put_object(Bucket=bucket, Key="in/public", ACL="public-read")
+    s3.put_object(Bucket=bucket, Key="in/plain")
+    rule = allow("s3:PutObject", f"{bucket}/out/*", Condition={"StringEquals": {"s3:x-amz-acl": "public-read"}})
+    mover = grant(allow(MOVING, bucket, f"{bucket}/in/*"), allow("s3:*", f"{bucket}/out/*"), {**rule, "Effect": "Deny"})
+    for key in ("in/tagged", "in/public"):
+        assert denied(lambda: mover.RenameObject(bucket=bucket, key=key, new_key="out/x"))
+    mover.RenameObject(bucket=bucket, key="in/plain", new_key="out/x")
+
+
+def test_new_attributes_need_the_right_to_read_that_object(store, grant, bucket):
+    etag = store.PutObject(**put(bucket, "tagged", tags=TAGS)).etag
+    store.PutObject(**put(bucket, "plain"))
+    rule = allow("s3:GetObject", f"{bucket}/*", Condition={"StringEquals": {"s3:ExistingObjectTag/scan": "clean"}})
+    writer = grant(allow("s3:*", bucket, f"{bucket}/*"), {**rule, "Effect": "Deny"})
+    writer.Commit(operations=[{"set_attributes": {"bucket": bucket, "key": "plain", "etag": etag}}])
+    assert denied(lambda: writer.Commit(operations=[{"set_attributes": {"bucket": bucket, "key": "tagged", "etag": etag}}]))
+
+
+def test_a_watch_does_not_go_on_in_a_bucket_that_was_made_anew(store, bucket):
+    store.PutObject(**put(bucket, "k"))
+    position = list(store.ListObjects(bucket=bucket))[-1].position
+    store.DeleteObject(bucket=bucket, key="k")
+    store.DeleteBucket(bucket=bucket)
+    store.CreateBucket(bucket=bucket)
+    assert rest_of(store.Watch(after=position, buckets=[bucket])) == ([], ("OUT_OF_RANGE", "HistoryChanged"))
+
+
+def test_tags_of_versions_need_the_action_for_versions(store, grant, bucket):
+    store.SetBucketVersioning(bucket=bucket, versioning=messages.Bucket.ENABLED)
+    store.PutObject(**put(bucket, "k", tags=TAGS))
+    for action, tags in (("s3:GetObjectTagging", []), ("s3:GetObjectVersionTagging", TAGS)):
+        watch = grant(allow(["s3:ListBucketVersions", action], bucket, f"{bucket}/*")).Watch(buckets=[bucket], prefixes=["k"], from_oldest=True)
+        assert list(next(changes(watch)).tags) == tags
+        watch.cancel()

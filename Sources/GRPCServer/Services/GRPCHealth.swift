@@ -48,7 +48,7 @@ package final class GRPCHealth: Sendable {
     package var service: GRPCService {
         GRPCService(
             name: "grpc.health.v1.Health",
-            methods: ["Check": .unary(check), "List": .unary(list), "Watch": GRPCMethod.serverStream(watch).endless])
+            ofShortRequests: ["Check": .unary(check), "List": .unary(list), "Watch": GRPCMethod.serverStream(watch).endless])
     }
 
     private func check(

@@ -57,7 +57,7 @@ package struct GRPCReflection: Sendable {
         ["grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"].map { name in
             GRPCService(
                 name: name,
-                methods: [
+                ofShortRequests: [
                     "ServerReflectionInfo": .stream { requests, _, writer in
                         while let request: Request = try await requests.next() {
                             try await writer.write(

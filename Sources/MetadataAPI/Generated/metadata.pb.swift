@@ -1550,8 +1550,8 @@ package nonisolated struct RPCCheck: Sendable {
   fileprivate var _conditions: RPCConditions? = nil
 }
 
-/// Replaces what is said of an object's bytes, as S3's copy onto itself does: bytes and tags stay, and an access control list goes. Not in a
-/// bucket whose versioning is enabled: put a new version there.
+/// Replaces what is said of an object's bytes, as S3's copy onto itself does: bytes and tags stay; storage class, redirect and access
+/// control list go. Not in a bucket whose versioning is enabled: put a new version there.
 package nonisolated struct RPCSetAttributes: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1731,7 +1731,7 @@ package nonisolated struct RPCWatchRequest: Sendable {
   package var prefixes: [String] = []
 
   /// How long there may be silence. Then a message without changes says how far the feed has come. The first one comes at once.
-  /// 0: 10 seconds.
+  /// 0: 10 seconds. At least 100 ms.
   package var progressIntervalMs: UInt32 = 0
 
   /// None: all kinds.

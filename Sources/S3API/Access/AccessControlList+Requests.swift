@@ -29,7 +29,7 @@ extension AccessControlList {
         try checkCount()
     }
 
-    fileprivate static let grantPrefix = "x-amz-grant-"
+    static let grantPrefix = "x-amz-grant-"
     private static let permissions: [String: Permission] = [
         "x-amz-grant-full-control": .fullControl, "x-amz-grant-read": .read, "x-amz-grant-write": .write,
         "x-amz-grant-read-acp": .readACP, "x-amz-grant-write-acp": .writeACP,

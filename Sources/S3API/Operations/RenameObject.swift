@@ -86,7 +86,7 @@ extension S3Operations {
         let prefix = RenameSource.header + "-"
         try Self.checkSourceConditions(found, request, prefix: prefix)
         var checks: [MetadataChange] = []
-        try await checkArrival(of: found, at: request.key, request, &rename.bucket)
+        try await checkArrival(of: found, from: reading, at: request.key, request, &rename.bucket)
         if request.isDecidedByPolicies || request.headers.contains(where: { ASCIICase.hasPrefix($0.name, prefix) }) {
             var check = try CheckObject(found, of: reading)
             check.bucket = rename.bucket
@@ -137,23 +137,29 @@ extension S3Operations {
     /// An object takes its tags, storage class and access control list along. The caller must be allowed to put such an object at the new
     /// key, whatever the request's own headers say of these.
     func checkArrival(
-        of object: ObjectInfo, at key: [UInt8], _ request: S3Request, _ bucket: inout BucketReference
+        of object: ObjectInfo, from reading: S3Request, at key: [UInt8], _ request: S3Request, _ bucket: inout BucketReference
     ) async throws(S3Error) {
         guard request.isDecidedByPolicies else { return }
         let attributes = object.attributes
+        // At the new key the caller may have the right to read them.
+        if !attributes.tags.isEmpty, try !access.mayReadTags(of: reading.key, object, by: reading) { throw .accessDenied() }
+        let list = AccessControlList(stored: request.ownership == .bucketOwnerEnforced ? "" : attributes.accessControlList)
+        let isForAll = list.entries.contains { $0.grantee == .allUsers }
+        let cannedName = isForAll ? "public-read" : list.isPublic ? "authenticated-read" : nil
         var arriving = request
+        arriving.headers = HTTPHeaders(request.headers.filter { !ASCIICase.hasPrefix($0.name, AccessControlList.grantPrefix) })
         for (name, value) in [
             ("x-amz-tagging", attributes.tags.isEmpty ? nil : attributes.tags.headerText),
-            ("x-amz-storage-class", attributes.storageClass), ("x-amz-acl", nil),
+            ("x-amz-storage-class", attributes.storageClass), ("x-amz-acl", cannedName),
         ] {
             arriving.headers.remove(name: name)
             arriving.headers.add(name, ifPresent: value)
         }
         _ = try await part(.renameObject, of: arriving, on: key, &bucket)
-        guard request.ownership != .bucketOwnerEnforced, !attributes.accessControlList.isEmpty else { return }
+        guard !list.entries.isEmpty else { return }
         let opening = try await part(.putObjectACL, of: arriving, on: key, &bucket)
         try access.check(object, for: opening)
-        if opening.right?.refusesPublicACLs == true, AccessControlList(stored: attributes.accessControlList).isPublic {
+        if opening.right?.refusesPublicACLs == true, list.isPublic {
             throw .publicACLRefused
         }
     }

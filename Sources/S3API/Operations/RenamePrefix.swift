@@ -38,7 +38,7 @@ extension S3Operations {
                 do throws(S3Error) { info = try await objectInfo(reading) } catch {
                     throw error.code == "NoSuchKey" ? .accessChanged : error
                 }
-                try await checkArrival(of: info, at: destination, renaming, &bucket)
+                try await checkArrival(of: info, from: reading, at: destination, renaming, &bucket)
                 changes.append(.checkObject(try CheckObject(info, of: reading)))
             }
             changes.append(
