@@ -39,8 +39,9 @@ extension MetadataService {
         var isAtEnd = false
         while true {
             // How a bucket has gone is told first: that is among the changes that are read after it was missed.
+            // What other watchers have read may be older than that.
             let missing = watcher.missingBucket
-            let next = try await nextChanges(changes, isAtEnd: isAtEnd)
+            let next = try await nextChanges(changes, mayShare: isAtEnd && missing == nil)
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
             if let told = try next.message(after: changes.after, watcher.sight) {
@@ -68,8 +69,8 @@ extension MetadataService {
         }
     }
 
-    private func nextChanges(_ request: ListChanges, isAtEnd: Bool) async throws(GRPCStatus) -> EncodedChanges {
-        if isAtEnd, let position = request.after,
+    private func nextChanges(_ request: ListChanges, mayShare: Bool) async throws(GRPCStatus) -> EncodedChanges {
+        if mayShare, let position = request.after,
             let changes = await changeTail.next(after: position, history: request.history, from: engine)
         {
             return try changes.get()
