@@ -5,6 +5,8 @@ struct Membership: Sendable {
     /// What an operation does next.
     private enum Move {
         case wait
+        /// Too few voters seem to be alive. That is the outcome if it lasts.
+        case awaitQuorum(or: CommandOutcome)
         case enter(MembershipOperation.Step)
         case finish(CommandOutcome)
     }
@@ -49,8 +51,14 @@ struct Membership: Sendable {
     mutating func advance(_ local: inout LocalNode) {
         leaveJointIfDue(&local)
         while let operation {
+            self.operation?.quorumMissedAt = nil
             switch move(operation, &local) {
             case .wait: return
+            case .awaitQuorum(let outcome):
+                let since = operation.quorumMissedAt ?? local.now
+                self.operation?.quorumMissedAt = since
+                if local.now.milliseconds(since: since) < local.settings.retryMilliseconds { return }
+                finish(outcome, &local)
             case .enter(let step):
                 self.operation?.step = step
                 self.operation?.since = local.now
@@ -84,12 +92,8 @@ struct Membership: Sendable {
         }
     }
 
-    /// - Parameter milliseconds: nil: as long as a step may take.
-    private func wait(
-        _ operation: MembershipOperation, for milliseconds: UInt64? = nil, or outcome: CommandOutcome, _ local: LocalNode
-    ) -> Move {
-        let limit = milliseconds ?? local.settings.membership.stepMilliseconds
-        return local.now.milliseconds(since: operation.since) >= limit ? .finish(outcome) : .wait
+    private func wait(_ operation: MembershipOperation, or outcome: CommandOutcome, _ local: LocalNode) -> Move {
+        local.now.milliseconds(since: operation.since) >= local.settings.membership.stepMilliseconds ? .finish(outcome) : .wait
     }
 
     /// Who is the new node, and can it be one?
@@ -128,9 +132,8 @@ struct Membership: Sendable {
             switch error {
             // It passes.
             case .underWay, .proposal(.transferring), .proposal(.tooMuchUncommitted): return wait(operation, or: refused, local)
-            // A leader that is new has not heard of all members.
-            case .losesQuorum where operation.isPatient:
-                return wait(operation, for: local.settings.retryMilliseconds, or: refused, local)
+            // A leader forgets whom it has heard once in each election timeout, and a new one has heard nobody.
+            case .losesQuorum where operation.isPatient: return .awaitQuorum(or: refused)
             case .proposal, .impossible, .losesQuorum: return .finish(refused)
             }
         }
@@ -194,8 +197,7 @@ struct Membership: Sendable {
         let living = rest.count { $0 == local.id || local.status(of: $0, at: local.now).isAlive }
         let needed = rest.count / 2 + 1
         guard living < needed else { return nil }
-        let refusal = CommandRefusal.change(.losesQuorum(active: living, needed: needed))
-        return wait(operation, for: local.settings.retryMilliseconds, or: .refused(refusal), local)
+        return .awaitQuorum(or: .refused(.change(.losesQuorum(active: living, needed: needed))))
     }
 
     /// - Returns: nil if a quorum of the others holds every body.

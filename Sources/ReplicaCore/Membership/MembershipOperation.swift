@@ -37,6 +37,8 @@ struct MembershipOperation: Sendable {
     var step: Step
     /// When the step began.
     var since: ClockReading
+    /// Since when too few voters have seemed alive, at every look.
+    var quorumMissedAt: ClockReading?
     /// A node that is counted on must say of all bodies that entries up to this one name that it has them.
     let bodiesIndex: LogIndex
     /// The end of the log when it began.

@@ -211,6 +211,26 @@ struct MembershipTests {
         #expect(try finished(removal, cluster) == .done)
     }
 
+    @Test("A node that answers late is added, also at the moment when the leader has forgotten whom it has heard")
+    func forgottenVoter() throws {
+        let cluster = try TestCluster.ready(3)
+        let leader = try #require(cluster.leader)
+        let alive = cluster.followers[1].node
+        cluster.followers[0].crash()
+        let token = cluster.token()
+        leader.handle(
+            .ask(token, .add(NodeID(4), address: []), deadline: cluster.now.adding(milliseconds: 20_000)), at: cluster.now)
+        cluster.run(milliseconds: 2 * TestCluster.settings.retryMilliseconds)
+        // Its answers after the next check of the quorum are lost for a moment.
+        cluster.loses = { $0.from.node == alive && leader.replica?.local.core.progress(of: alive)?.isActive == false }
+        try cluster.run { leader.replica?.local.core.progress(of: alive)?.isActive == false }
+        _ = try cluster.add(Self.newcomer(4))
+        cluster.run(milliseconds: 50)
+        #expect(Self.outcome(cluster, token) == nil)
+        cluster.loses = { _ in false }
+        #expect(try finished(token, cluster) == .done)
+    }
+
     @Test("Only the leader changes members, one operation at a time, and refuses what makes no sense by name")
     func refusals() throws {
         let cluster = try TestCluster.ready(3)
