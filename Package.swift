@@ -26,6 +26,7 @@ let package = Package(
         .target(name: "AccessPolicy", dependencies: ["TextFormats"]),
         .target(name: "Addresses", dependencies: [nioCore]),
         .target(name: "CChecksum"),
+        .target(name: "CConsolePages", exclude: ["pages"]),
         .systemLibrary(name: "CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
         .target(name: "CRocksDBLogger"),
@@ -216,6 +217,16 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
+        .target(
+            name: "WebConsole",
+            dependencies: [
+                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
+                "OpenID", "S3API", "Telemetry", "TextFormats", nioCore,
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "Crypto", package: "swift-crypto"),
+                .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
@@ -233,7 +244,8 @@ let package = Package(
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
                 "Configuration", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
                 "Notifications", "OpenID",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", nioCore,
+                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", "WebConsole",
+                nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -446,6 +458,11 @@ let package = Package(
             ]
         ),
         .testTarget(name: "AdminDocumentsTests", dependencies: ["AdminDocuments"]),
+        .testTarget(
+            name: "WebConsoleTests",
+            dependencies: [
+                "S3API", "Telemetry", "WebConsole", .product(name: "Metrics", package: "swift-metrics"),
+            ]),
         .testTarget(name: "TidyTests", dependencies: []),
     ],
     swiftLanguageModes: [.v6],
@@ -464,7 +481,8 @@ for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains
 }
 
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
-for target in package.targets where target.type != .system && !["CChecksum", "CRocksDBLogger"].contains(target.name) {
+for target in package.targets
+where target.type != .system && !["CChecksum", "CConsolePages", "CRocksDBLogger"].contains(target.name) {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [
             .enableUpcomingFeature("ExistentialAny"),

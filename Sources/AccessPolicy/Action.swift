@@ -91,16 +91,23 @@ package enum Action: UInt16, CaseIterable, Sendable {
     case assumeRole, assumeRoleWithSAML, assumeRoleWithWebIdentity, assumeRoot, decodeAuthorizationMessage,
         getAccessKeyInfo, getCallerIdentity, getDelegatedAccessToken, getFederationToken, getServiceBearerToken,
         getSessionToken, getWebIdentityToken, setContext, setSourceIdentity, tagGetWebIdentityToken, tagSession
+    // rustfs: our own, for the console.
+    case administerCluster, viewCluster
 }
 
 extension Action {
-    package enum Service: String, CaseIterable, Sendable { case s3, iam, sts }
+    package enum Service: String, CaseIterable, Sendable { case s3, iam, sts, rustfs }
 
     /// What a statement of a bucket's policy must name for the action.
     enum Subject { case object, bucket, other }
 
     package var service: Service {
-        rawValue < Action.acceptDelegationRequest.rawValue ? .s3 : rawValue < Action.assumeRole.rawValue ? .iam : .sts
+        switch rawValue {
+        case ..<Action.acceptDelegationRequest.rawValue: .s3
+        case ..<Action.assumeRole.rawValue: .iam
+        case ..<Action.administerCluster.rawValue: .sts
+        default: .rustfs
+        }
     }
 
     var subject: Subject {

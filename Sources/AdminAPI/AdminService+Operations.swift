@@ -1,5 +1,5 @@
 import AdminDocuments
-import HTTPServer
+package import HTTPServer
 import NIOCore
 import NIOHTTP1
 
@@ -7,7 +7,17 @@ import NIOHTTP1
 extension AdminService {
     private static let bodyByteCountMax = 64 << 10
 
-    func respond(to request: HTTPRequest, with routes: [(route: AdminRoute, id: Substring)]) async -> HTTPResponse {
+    /// An operation for somebody whose policies let them administer the cluster. That gives no say over users and keys.
+    /// - Parameter principal: an ARN.
+    package func respond(to request: HTTPRequest, by principal: String) async -> HTTPResponse {
+        await respond(to: request, with: AdminRoute.all.filter { $0.path != AdminRoute.access.path }, by: .console(principal))
+    }
+
+    /// - Parameter admitted: nil: the credentials of the request decide.
+    func respond(to request: HTTPRequest, with all: [AdminRoute], by admitted: AdminCaller? = nil) async -> HTTPResponse {
+        let path = request.target.prefix { $0 != "?" && $0 != "#" }
+        let routes = all.compactMap { route in route.match(path).map { (route: route, id: $0) } }
+        if routes.isEmpty { return error(.notFound, code: "NotFound", "There is no such page; GET / lists them.", request) }
         guard let (route, id) = routes.first(where: { $0.route.method == request.method }) else {
             let allowed = routes.map(\.route.method.rawValue).joined(separator: ", ")
             return error(
@@ -15,10 +25,10 @@ extension AdminService {
                     .methodNotAllowed, "MethodNotAllowed", "This path answers \(allowed).", headers: ["Allow": allowed]),
                 request)
         }
-        var caller: AdminCaller?
+        var caller = admitted
         var event = AuditEvent(action: route.action)
         do throws(AdminError) {
-            caller = try await credentials.check(request)
+            if caller == nil { caller = try await credentials.check(request) }
             let call = try await self.call(of: request, route, id)
             event = route.event(call, nil)
             let answer = try await route.perform(call)

@@ -1,4 +1,4 @@
-import AdminDocuments
+package import AdminDocuments
 package import HTTPServer
 package import Logging
 import NIOCore
@@ -61,20 +61,13 @@ package struct AdminService: HTTPRequestHandler {
 
     package func respond(to request: HTTPRequest) async -> HTTPResponse {
         let path = request.target.prefix { $0 != "?" && $0 != "#" }
-        guard let page = Page(rawValue: String(path)) else {
-            let routes = AdminRoute.all.compactMap { route in route.match(path).map { (route: route, id: $0) } }
-            if !routes.isEmpty { return await respond(to: request, with: routes) }
-            return error(.notFound, code: "NotFound", "There is no such page; GET / lists them.", request)
-        }
+        guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all) }
         guard request.method == .GET || request.method == .HEAD else {
             var response = error(.methodNotAllowed, code: "MethodNotAllowed", "This page answers GET and HEAD.", request)
             response.headers.add(name: "Allow", value: "GET, HEAD")
             return response
         }
-        if let refusal = credentials.hosts.refusal(of: request) {
-            audit.write(request, AuditEvent(action: "page"), nil, refusal.code)
-            return error(refusal, request)
-        }
+        if let refusal = refusalOfHost(of: request) { return refusal }
         switch page {
         case .index: return reply(.ok, "text/plain; charset=utf-8", Array(index.utf8), request)
         case .live: return reply(.ok, "application/json", AdminJSON.encode(["status": "live"]), request)
@@ -93,6 +86,21 @@ package struct AdminService: HTTPRequestHandler {
             let format = ExpositionFormat.negotiate(accept: accept)
             return reply(.ok, format.contentType, await metrics.exposition(format: format), request)
         }
+    }
+
+    /// Nil: the request is for a host that no stranger's web page can have.
+    package func refusalOfHost(of request: HTTPRequest) -> HTTPResponse? {
+        guard let refusal = credentials.hosts.refusal(of: request) else { return nil }
+        audit.write(request, AuditEvent(action: "page"), nil, refusal.code)
+        return error(refusal, request)
+    }
+
+    package func nodeState() async -> NodeStateDocument {
+        var state = NodeStateDocument(version: version)
+        if case .notReady(let reason) = await readiness() { state.notReady = reason }
+        state.cluster = await cluster?.clusterStatus()
+        (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
+        return state
     }
 
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse {
@@ -128,6 +136,7 @@ extension AdminService {
         """
         rustfs-metadata \(version)
 
+        GET /console       the console, unless it is off or has an address of its own
         GET /metrics       metrics for Prometheus
         GET /health/live   200 while the process runs
         GET /health/ready  200 while it serves S3, else 503
@@ -150,7 +159,7 @@ extension AdminService {
         }
     }
 
-    func error(_ error: AdminError, _ request: HTTPRequest) -> HTTPResponse {
+    package func error(_ error: AdminError, _ request: HTTPRequest) -> HTTPResponse {
         var response = self.error(error.status, code: error.code, error.message, request)
         response.headers.add(contentsOf: error.headers)
         return response

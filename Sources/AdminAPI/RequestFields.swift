@@ -2,7 +2,7 @@ import Foundation
 
 /// The members of a request's JSON object (RFC 8259), read strictly: what is missing, of the wrong kind or not known is said by its name,
 /// so that nothing that was mistyped passes as if it had not been there.
-struct RequestFields {
+package struct RequestFields {
     private enum Value: Decodable {
         case integer(UInt64)
         case text(String)
@@ -31,7 +31,7 @@ struct RequestFields {
 
     /// - Parameter known: the names that the operation takes.
     /// - Throws: `MalformedRequest`.
-    init(_ bytes: [UInt8], known: [String]) throws(AdminError) {
+    package init(_ bytes: [UInt8], known: [String]) throws(AdminError) {
         let example = known.map { "\"\($0)\": …" }.joined(separator: ", ")
         guard !bytes.isEmpty else { throw .malformed("The body is empty; it must be JSON: {\(example)}.") }
         guard let values = try? JSONDecoder().decode([String: Value].self, from: Data(bytes)) else {
@@ -52,7 +52,7 @@ struct RequestFields {
         }
     }
 
-    func text(_ name: String) throws(AdminError) -> String {
+    package func text(_ name: String) throws(AdminError) -> String {
         switch values[name] {
         case .text(let text): return text
         case nil: throw .malformed("The field '\(name)' is missing.")
@@ -91,7 +91,7 @@ struct RequestFields {
     }
 
     /// Nil: it is not there.
-    func number(_ name: String, in range: ClosedRange<UInt64>) throws(AdminError) -> UInt64? {
+    package func number(_ name: String, in range: ClosedRange<UInt64>) throws(AdminError) -> UInt64? {
         switch values[name] {
         case .integer(let number) where range.contains(number): return number
         case nil: return nil

@@ -125,3 +125,16 @@ package struct AdminErrorDocument: Codable, Sendable, Equatable {
     /// The code of a command of which it is not known what it will come to.
     package static let unknownOutcome = "UnknownOutcome"
 }
+
+/// How a node is, whether it is alone or in a cluster.
+package struct NodeStateDocument: Encodable, Sendable {
+    /// Of the program.
+    package var version: String
+    /// Why it serves no requests; nil: it does.
+    package var notReady: String?
+    package var cluster: ClusterStatusDocument?
+    package var snapshot: SnapshotExportDocument?
+    package var restore: RestoreDocument?
+
+    package init(version: String) { self.version = version }
+}

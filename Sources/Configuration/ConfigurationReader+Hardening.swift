@@ -57,6 +57,12 @@ extension ConfigurationReader {
                 "is \(grpc), where others than this machine connect: without tls secret keys cross the network in the clear",
                 dependingOn: ["tls"])
         }
+        if let console = configuration.console.address, !console.isLoopback, configuration.admin.tls == nil {
+            advise(
+                .encryption, "console.address",
+                "is \(console), where others than this machine connect: without admin.tls secret keys cross the network in the clear",
+                dependingOn: ["admin.tls"])
+        }
         if !admin.isLoopback, configuration.admin.tls == nil, configuration.admin.token != nil {
             advise(
                 .encryption, "admin.address",

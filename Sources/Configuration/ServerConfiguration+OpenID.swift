@@ -70,7 +70,7 @@ struct OpenIDKeys {
 
 extension ValueType<ServiceURL> {
     /// As tokens have it (OpenID Connect Core 1.0, section 2): no query, no fragment.
-    fileprivate static var issuer: Self {
+    static var issuer: Self {
         Self(
             name: "URL",
             parse: { (raw) throws(ValueProblem) in

@@ -8,6 +8,7 @@ extension ServerConfiguration {
         let directory = data.value
         let s3 = root.section("s3") { S3Keys(reading: $0) }
         let admin = root.section("admin") { AdminKeys(reading: $0) }
+        let console = root.section("console") { ConsoleKeys(reading: $0) }
         let grpc = root.section("grpc") { section in
             section.value(
                 "address", .optionalListenAddress, default: NetworkAddress(host: "127.0.0.1", port: 9200),
@@ -47,20 +48,21 @@ extension ServerConfiguration {
 
         s3.check(reader)
         reader.checkDifferent(s3.address, admin.address)
-        if let address = grpc.value {
-            let grpc = Located(value: address, key: grpc.key, origin: grpc.origin)
-            reader.checkDifferent(s3.address, grpc)
-            reader.checkDifferent(admin.address, grpc)
+        var taken = [s3.address, admin.address]
+        for case let address? in [grpc.value.map { Located(value: $0, key: grpc.key, origin: grpc.origin) }, console.address] {
+            for other in taken { reader.checkDifferent(other, address) }
+            taken.append(address)
         }
         let validTLS = reader.checkTLS(certificate: tls.certificate, privateKey: tls.privateKey)
         metadata.check(reader)
         admin.check(reader)
         openID.check(reader)
+        console.check(reader, providers: openID.value.providers)
         notifications.check(reader)
         bootstrap.check(reader, accounts: [s3.root] + s3.users)
 
         self.init(
-            dataDirectory: directory, s3: s3.value, admin: admin.value, grpc: GRPC(address: grpc.value),
+            dataDirectory: directory, s3: s3.value, admin: admin.value, console: console.value, grpc: GRPC(address: grpc.value),
             tls: validTLS, encryption: encryption, openID: openID.value, notifications: notifications.value, log: log,
             storage: storage, metadata: metadata.value,
             bootstrap: bootstrap.value)

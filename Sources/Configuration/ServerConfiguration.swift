@@ -9,6 +9,7 @@ package struct ServerConfiguration: Sendable, Equatable {
     package var dataDirectory: String
     package var s3: S3
     package var admin: Admin
+    package var console: Console
     package var grpc: GRPC
     /// `nil`: the endpoints of S3 and gRPC are not encrypted.
     package var tls: TLS?

@@ -122,6 +122,20 @@ package enum HTTPReply: Sendable {
     case later(holding: Int = 0, @Sendable () async -> HTTPResponse)
 }
 
+extension HTTPReply {
+    /// The same reply, with its response changed when that is there.
+    package func map(_ change: @escaping @Sendable (HTTPResponse) -> HTTPResponse) -> HTTPReply {
+        switch self {
+        case .now(let response): .now(change(response))
+        case .later(let holding, let produce): .later(holding: holding) { change(await produce()) }
+        case .promised(let holding, let begin):
+            .promised(holding: holding) { promise in
+                begin(HTTPReplyPromise { reply in promise.complete { reply().map(change) } })
+            }
+        }
+    }
+}
+
 /// The reply that a handler has promised.
 package struct HTTPReplyPromise: Sendable {
     private let deliver: @Sendable (@escaping @Sendable () -> HTTPReply) -> Void

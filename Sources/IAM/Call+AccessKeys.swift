@@ -64,12 +64,14 @@ extension Call {
         throw IAMError("InvalidAction", 400, "GetAccessKeyLastUsed is not supported: nothing records when a key is used.")
     }
 
-    /// STS: whose key it is. AWS tells everybody who may ask.
+    /// STS: whose key it is. AWS tells everybody who may ask. `UserName` is ours, and for the caller's own account.
     func getAccessKeyInfo() throws(IAMError) -> IAMOutcome {
         let id = try parameters.required("AccessKeyId")
         let key: AccessKey? = try directory.record(AccessKey.key(id))
         guard let account = key?.account ?? request.configuredAccount(id) else { throw .missingAccessKey(id) }
-        return IAMOutcome(["Account": .text(account)])
+        var user: IAMResource?
+        if let key, account == self.account { user = try directory.resource(.user, id: key.userID, account: account) }
+        return IAMOutcome(["Account": .text(account), "UserName": user.flatMap { $0.isRoot ? nil : .text($0.name) }])
     }
 
     /// `Description` and `ExpirationDate` are ours. An empty date is none.

@@ -6,6 +6,7 @@ package enum OpenIDError: Error, Equatable, Sendable, CustomStringConvertible {
     /// No provider has this issuer.
     case unknownIssuer(String)
     case wrongAudience
+    case noToken(String)
     /// Times are in seconds since 1970.
     case expired(at: Int, now: Int)
     case notYetValid
@@ -20,6 +21,7 @@ package enum OpenIDError: Error, Equatable, Sendable, CustomStringConvertible {
         case .malformed(let reason): "The ID Token provided is not a valid JWT: \(reason)"
         case .missingClaim(let name): "Missing a required claim, or one that cannot be read: \(name)"
         case .unknownIssuer(let issuer): "No OpenIDConnect provider found in the configuration for \(issuer)"
+        case .noToken(let reason): "The identity provider has given no ID token: \(reason)"
         case .wrongAudience: "Incorrect token audience"
         case .expired(let end, let now): "Token expired: the current time \(now) must be before the expiration time \(end)"
         case .notYetValid: "The token is not valid yet"

@@ -16,6 +16,7 @@ actor ProviderKeys {
     private let logger: Logger
 
     private var keys: [JSONWebKey] = []
+    private var discovery: JSONObject?
     /// Of the last fetch.
     private var failure: OpenIDError?
     private var staleAt: ContinuousClock.Instant?
@@ -35,10 +36,24 @@ actor ProviderKeys {
 
     func key(of token: IDToken) async throws(OpenIDError) -> JSONWebKey {
         if let key = known(token), let staleAt, uptime() < staleAt { return key }
-        if fetching == nil, nextFetchAt.map({ uptime() >= $0 }) ?? true { fetching = Task { await fetch() } }
-        await fetching?.value
+        await renew()
         if let key = known(token) { return key }
         throw failure ?? .unknownKey(token.keyID)
+    }
+
+    /// - Parameter name: in the provider's configuration, such as `token_endpoint`.
+    func endpoint(_ name: String) async throws(OpenIDError) -> ServiceURL {
+        if discovery == nil || staleAt.map({ uptime() >= $0 }) == true { await renew() }
+        if discovery == nil, let failure { throw failure }
+        do throws(DocumentProblem) {
+            guard let address = discovery?.text(name) else { throw DocumentProblem("its configuration has no \(name)") }
+            return try url(address)
+        } catch { throw .unreachableProvider(issuer: provider.issuer.description, reason: error.description) }
+    }
+
+    private func renew() async {
+        if fetching == nil, nextFetchAt.map({ uptime() >= $0 }) ?? true { fetching = Task { await fetch() } }
+        await fetching?.value
     }
 
     private func known(_ token: IDToken) -> JSONWebKey? { keys.first { $0.isNamed(by: token) } }
@@ -71,13 +86,18 @@ actor ProviderKeys {
         guard let keys = JSONWebKey.all(in: try await document(address)) else {
             throw DocumentProblem("\(address) has no set of keys, or one that is too large")
         }
+        self.discovery = discovery
         return keys
     }
 
     private func document(_ address: String) async throws(DocumentProblem) -> [UInt8] {
+        try await documents.document(at: try url(address), authorityFile: provider.authorityFile)
+    }
+
+    private func url(_ address: String) throws(DocumentProblem) -> ServiceURL {
         let url: ServiceURL
         do throws(AddressProblem) { url = try ServiceURL(address) } catch { throw DocumentProblem("\(address) \(error)") }
         guard url.isSecure || !provider.issuer.isSecure else { throw DocumentProblem("\(address) is not encrypted") }
-        return try await documents.document(at: url, authorityFile: provider.authorityFile)
+        return url
     }
 }

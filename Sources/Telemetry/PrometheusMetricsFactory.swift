@@ -33,6 +33,24 @@ package struct PrometheusMetricsFactory: Sendable {
         return writer.finish()
     }
 
+    /// The sums of a counter's series, for each value that they have in this dimension.
+    package func counts(of label: String, by dimension: String) -> [String: Double] {
+        var sums: [String: Double] = [:]
+        for case (let labels, .counter(let counter)) in registry.series(of: Self.counterName(label)) {
+            sums[labels.pairs.first { $0.name == dimension }?.value ?? "", default: 0] += counter.current
+        }
+        return sums
+    }
+
+    /// How many of a timer's durations were at most each of `PrometheusHistogram.durationBounds`, and last how many there were.
+    package func cumulativeCounts(of label: String) -> [UInt64] {
+        var sums = [UInt64](repeating: 0, count: PrometheusHistogram.durationBounds.count + 1)
+        for case .histogram(let histogram) in registry.series(of: Self.timerName(label)).values {
+            sums = zip(sums, histogram.snapshot.cumulative).map(+)
+        }
+        return sums
+    }
+
     static func counterName(_ label: String) -> String {
         let name = MetricName.sanitized(label)
         return name.hasSuffix("_total") ? String(name.dropLast("_total".count)) : name

@@ -61,6 +61,8 @@ final class PrometheusRegistry: Sendable {
         state.withLock { $0.collectors.append(collector) }
     }
 
+    func series(of name: String) -> [MetricLabels: Handler] { state.withLock { $0.families[name]?.series ?? [:] } }
+
     /// Everything as it is now. Collectors run outside the lock: they may wait, and use metrics themselves.
     func snapshot() async -> (families: [(name: String, family: Family)], help: [String: String], collected: [MetricSample]) {
         let collectors = state.withLock { $0.collectors }

@@ -8,7 +8,7 @@ import RustFSMetadata
 
 extension AdminCredentials {
     /// A file is read anew for each request, so that a token ends when the file has another one. Administrators ask seldom.
-    init(_ configuration: ServerConfiguration, _ logger: Logger) {
+    init(_ configuration: ServerConfiguration, at address: NetworkAddress, _ logger: Logger) {
         let admin = configuration.admin
         let source: TokenSource? =
             switch admin.token {
@@ -26,14 +26,14 @@ extension AdminCredentials {
                 }
             }
         self.init(
-            token: source, acceptsCertificates: admin.tls?.clientAuthorityFile != nil, isLoopback: admin.address.isLoopback,
-            hostNames: Self.hostNames(configuration))
+            token: source, acceptsCertificates: admin.tls?.clientAuthorityFile != nil, isLoopback: address.isLoopback,
+            hostNames: Self.hostNames(configuration) + [address.host])
     }
 
     /// Names that the operator has given to this node and to those beside it, and the one that the machine has.
     private static func hostNames(_ configuration: ServerConfiguration) -> [String] {
         let nodes = configuration.metadata.replication?.nodes ?? []
-        return configuration.admin.hosts + configuration.s3.domains + [configuration.admin.address.host]
+        return configuration.admin.hosts + configuration.s3.domains
             + nodes.map(\.address.host) + [ProcessInfo.processInfo.hostName]
     }
 

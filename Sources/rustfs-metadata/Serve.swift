@@ -32,6 +32,9 @@ struct Serve: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Where metrics and health are served.", valueName: "host:port"))
     var adminAddress: String?
 
+    @Option(help: ArgumentHelp("Where the console is served, if not at the admin address.", valueName: "host:port"))
+    var consoleAddress: String?
+
     @Option(help: ArgumentHelp("Where clients of gRPC connect; off: there is no such endpoint.", valueName: "host:port"))
     var grpcAddress: String?
 
@@ -56,11 +59,12 @@ struct Serve: AsyncParsableCommand {
         signal(SIGPIPE, SIG_IGN)
         // Until the server waits for it, to read its certificates again.
         signal(SIGHUP, SIG_IGN)
-        let logger = bootstrapLogging(loaded.configuration.log)
+        let trail = AuditTrail()
+        let logger = bootstrapLogging(loaded.configuration.log, trail)
         let metrics = bootstrapMetrics()
         report(loaded, to: logger)
         do {
-            try await Server(configuration: loaded.configuration, metrics: metrics, logger: logger).run()
+            try await Server(configuration: loaded.configuration, metrics: metrics, trail: trail, logger: logger).run()
         } catch {
             logger.critical("The server ends with an error", metadata: ["error": "\(error)"])
             StandardError.write("rustfs-metadata: \(error)")
@@ -71,7 +75,8 @@ struct Serve: AsyncParsableCommand {
     private func load() throws -> LoadedConfiguration {
         let flags = [
             "--data": data, "--s3-address": s3Address, "--s3-domain": s3Domain.isEmpty ? nil : s3Domain.joined(separator: ","),
-            "--admin-address": adminAddress, "--grpc-address": grpcAddress, "--log-level": logLevel,
+            "--admin-address": adminAddress, "--console-address": consoleAddress, "--grpc-address": grpcAddress,
+            "--log-level": logLevel,
         ]
         do throws(ConfigurationError) {
             return try ServerConfiguration.load(
@@ -95,7 +100,7 @@ struct Serve: AsyncParsableCommand {
 }
 
 extension Serve {
-    private func bootstrapLogging(_ log: ServerConfiguration.Log) -> Logger {
+    private func bootstrapLogging(_ log: ServerConfiguration.Log, _ trail: AuditTrail) -> Logger {
         let level = Logger.Level(rawValue: log.level.rawValue) ?? .info
         let format: LogFormat =
             switch log.format {
@@ -103,7 +108,9 @@ extension Serve {
             case .json: .json
             }
         let writer = LogWriter()
-        LoggingSystem.bootstrap { LineLogHandler(label: $0, level: level, format: format, writer: writer) }
+        LoggingSystem.bootstrap { label in
+            MultiplexLogHandler([LineLogHandler(label: label, level: level, format: format, writer: writer), trail.handler])
+        }
         return Logger(label: "rustfs-metadata")
     }
 

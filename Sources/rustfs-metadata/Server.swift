@@ -18,11 +18,13 @@ import ServiceLifecycle
 import Synchronization
 import Telemetry
 import UnixSignals
+import WebConsole
 
 /// Wires the parts of a node, in the order of their needs, and takes them down in the reverse one. It decides nothing.
 struct Server: Service {
     let configuration: ServerConfiguration
     let metrics: PrometheusMetricsFactory
+    let trail: AuditTrail
     let logger: Logger
 
     /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
@@ -105,16 +107,8 @@ private struct Node: Service {
         let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners)
         let s3 = HTTPServer(
             configuration: try s3Configuration(), handler: backend.s3Handler, eventLoopGroup: loops, logger: logger)
-        let adminService = AdminService(
-            version: Version.current, metrics: server.metrics,
-            readiness: {
-                status.isServing ? await backend.engine.readiness() : .notReady("the server is starting or stopping")
-            }, cluster: backend.engine.administration,
-            snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
-            changes: ChangeRequests(engine: backend.engine), buckets: RewindRequests(engine: backend.engine),
-            credentials: AdminCredentials(configuration, logger), logger: logger)
-        let admin = HTTPServer(
-            configuration: try adminConfiguration(), handler: adminService, eventLoopGroup: loops, logger: logger)
+        let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
+        let (admin, console) = try administration(backend, access, history, status, on: loops)
         server.metrics.registerHTTPServer("s3") { s3.statistics }
         let grpc = try grpcServer(backend, on: loops)
 
@@ -127,14 +121,18 @@ private struct Node: Service {
             async let grpcEnd: Void? = grpc?.server.stop(gracefully: grace)
             await s3.stop(gracefully: grace)
             _ = await grpcEnd
+            await console?.stop(gracefully: .seconds(1))
             await admin.stop(gracefully: .seconds(1))
             impatience.cancel()
         }) {
             let adminAddresses = try await start(admin, "Admin")
             let s3Addresses = try await start(s3, "S3")
+            status.s3Port.store(s3Addresses.first?.port ?? 0, ordering: .relaxed)
+            let consoleAddresses = if let console { try await start(console, "Console") } else { adminAddresses }
             let grpcAddresses = if let grpc { try await start(grpc.server, "gRPC") } else { [SocketAddress]() }
             let hangups = await UnixSignalsSequence(trapping: .sighup)
-            let renewal = Task { await renewCertificates(of: s3, grpc?.server, admin, at: hangups) }
+            let renewal = Task { await renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups) }
+            let sampling = Task { await history.run() }
             let watch = Task { await watchCertificates() }
             let bootstrap = Bootstrap(
                 wanted: configuration.bootstrap, owner: configuration.s3.owners[0],
@@ -155,6 +153,7 @@ private struct Node: Service {
             ) { backend.engine.isInCharge }
             let notification = Task { await notifier.run(EventTargets(configuration).all) }
             defer {
+                sampling.cancel()
                 retention.cancel()
                 notification.cancel()
                 creation.cancel()
@@ -162,7 +161,7 @@ private struct Node: Service {
                 watch.cancel()
             }
             status.setServing(true)
-            announce(s3: s3Addresses, admin: adminAddresses, grpc: grpcAddresses, peers: peers)
+            announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
             try await gracefulShutdown()
         }
     }
@@ -178,12 +177,15 @@ private struct Node: Service {
 
     /// What people and scripts read: exactly these lines on standard output.
     private func announce(
-        s3: [SocketAddress], admin: [SocketAddress], grpc: [SocketAddress], peers: SocketAddress?
+        s3: [SocketAddress], admin: [SocketAddress], console: [SocketAddress], grpc: [SocketAddress], peers: SocketAddress?
     ) {
         let scheme = configuration.tls == nil ? "http" : "https"
         for address in s3 { StandardOutput.write("S3 endpoint: \(scheme)://\(address.authority)") }
         let adminScheme = configuration.admin.tls == nil ? "http" : "https"
         for address in admin { StandardOutput.write("Admin endpoint: \(adminScheme)://\(address.authority)") }
+        for address in console where configuration.console.isEnabled {
+            StandardOutput.write("Console: \(adminScheme)://\(address.authority)/console/")
+        }
         for address in grpc { StandardOutput.write("gRPC endpoint: \(address.authority)") }
         if let peers { StandardOutput.write("Peer endpoint: \(peers.authority)") }
         StandardOutput.write("ready")
@@ -192,7 +194,7 @@ private struct Node: Service {
 
     /// What cannot be used changes nothing.
     private func renewCertificates(
-        of s3: HTTPServer, _ grpc: GRPCServer?, _ admin: HTTPServer, at signals: UnixSignalsSequence
+        of s3: HTTPServer, _ grpc: GRPCServer?, _ admin: [HTTPServer?], at signals: UnixSignalsSequence
     ) async {
         for await _ in signals {
             do {
@@ -203,7 +205,7 @@ private struct Node: Service {
                     try s3.renewTLS(s3TLS)
                     try grpc?.renewTLS(s3TLS)
                 }
-                if let adminTLS { try admin.renewTLS(adminTLS) }
+                if let adminTLS { for server in admin { try server?.renewTLS(adminTLS) } }
                 logger.notice(
                     "SIGHUP: the certificates were read again",
                     metadata: ["s3": "\(s3TLS != nil)", "admin": "\(adminTLS != nil)"])
@@ -236,14 +238,41 @@ private struct Node: Service {
 }
 
 extension Node {
-    private func adminConfiguration() throws -> HTTPServerConfiguration {
-        let admin = configuration.admin
-        var http = HTTPServerConfiguration(host: admin.address.host, port: admin.address.port)
+    /// - Returns: `console` is nil unless that has an address of its own.
+    private func administration(
+        _ backend: Backend<some ServedEngine>, _ access: any AccessAdministration, _ history: RequestHistory,
+        _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
+    ) throws -> (admin: HTTPServer, console: HTTPServer?) {
+        func service(at address: NetworkAddress) -> AdminService {
+            AdminService(
+                version: Version.current, metrics: server.metrics,
+                readiness: {
+                    status.isServing ? await backend.engine.readiness() : .notReady("the server is starting or stopping")
+                }, cluster: backend.engine.administration,
+                snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
+                changes: ChangeRequests(engine: backend.engine), buckets: RewindRequests(engine: backend.engine),
+                credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
+        }
+        func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) throws -> HTTPServer {
+            HTTPServer(configuration: try adminConfiguration(address), handler: handler, eventLoopGroup: loops, logger: logger)
+        }
+        let admin = configuration.admin.address
+        guard configuration.console.isEnabled else { return (try listener(service(at: admin), at: admin), nil) }
+        let own = configuration.console.address
+        let console = ConsoleService(
+            ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }, s3: backend.s3Handler,
+            admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
+        guard let own else { return (try listener(console, at: admin), nil) }
+        return (try listener(service(at: admin), at: admin), try listener(console, at: own))
+    }
+
+    private func adminConfiguration(_ address: NetworkAddress) throws -> HTTPServerConfiguration {
+        var http = HTTPServerConfiguration(host: address.host, port: address.port)
         // Probes, Prometheus and a few people; a page is small.
         http.limits.connectionCountMax = 256
         http.limits.connectionCountMaxPerAddress = 64
         http.limits.heldByteCountMax = 32 << 20
-        http.tls = try admin.tls?.load()
+        http.tls = try configuration.admin.tls?.load()
         return http
     }
 
@@ -300,6 +329,8 @@ private struct EndpointError: Error, CustomStringConvertible {
 
 /// Whether requests are accepted, as the readiness page tells it.
 private final class NodeStatus: Sendable {
+    /// 0 until the S3 endpoint listens.
+    let s3Port = Atomic<Int>(0)
     private let serving = Atomic<Bool>(false)
     var isServing: Bool { serving.load(ordering: .acquiring) }
     func setServing(_ value: Bool) { serving.store(value, ordering: .releasing) }

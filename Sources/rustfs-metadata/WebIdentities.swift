@@ -9,11 +9,7 @@ struct WebIdentities: WebIdentityVerifier {
     private let verifier: OpenIDVerifier
 
     init(_ configuration: ServerConfiguration.OpenID, logger: Logger) {
-        let providers = configuration.providers.map { provider in
-            OpenIDProvider(
-                issuer: provider.issuer, clientIDs: Set(provider.clientIDs), authorityFile: provider.authorityFile)
-        }
-        verifier = OpenIDVerifier(providers, logger: logger)
+        verifier = OpenIDVerifier(configuration.providers.map(OpenIDProvider.init), logger: logger)
     }
 
     func identity(token: String, nowMilliseconds: UInt64) async throws(IAMError) -> WebIdentity {
@@ -31,5 +27,11 @@ struct WebIdentities: WebIdentityVerifier {
                 }
             throw IAMError(code, 400, error.description)
         }
+    }
+}
+
+extension OpenIDProvider {
+    init(_ provider: ServerConfiguration.OpenID.Provider) {
+        self.init(issuer: provider.issuer, clientIDs: Set(provider.clientIDs), authorityFile: provider.authorityFile)
     }
 }

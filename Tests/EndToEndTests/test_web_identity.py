@@ -1,11 +1,6 @@
 """Whom an identity provider vouches for assumes a role, by a token that the provider has signed."""
 
-import base64
-import http.server
 import json
-import ssl
-import subprocess
-import threading
 import time
 
 import boto3
@@ -13,57 +8,8 @@ import botocore
 import pytest
 
 from support.clients import REGION, error_of, make_client
+from support.provider import SUBJECT, Provider
 from support.server import USERS, Server, wait_for, write_configuration
-
-SUBJECT = "system:serviceaccount:media:gallery"
-
-
-def base64url(data):
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-class Provider:
-    """OpenID Connect on a port of its own. Its key signs tokens, and its certificate is for the same key."""
-
-    def __init__(self, directory):
-        self.key, self.certificate = directory / "key.pem", directory / "cert.pem"
-        self.openssl(
-            "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=provider", "-addext",
-            "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate)
-        documents = {}
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                body = json.dumps(documents.get(self.path)).encode()
-                self.send_response(200 if self.path in documents else 404)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.certificate, self.key)
-        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        self.name = f"127.0.0.1:{self.server.server_port}/staff"
-        self.issuer = f"https://{self.name}"
-        modulus = self.openssl("rsa", "-in", self.key, "-noout", "-modulus").decode().strip().removeprefix("Modulus=")
-        key = {"kid": "k1", "kty": "RSA", "use": "sig", "alg": "RS256", "n": base64url(bytes.fromhex(modulus)), "e": "AQAB"}
-        documents["/staff/.well-known/openid-configuration"] = {"issuer": self.issuer, "jwks_uri": f"{self.issuer}/keys"}
-        documents["/staff/keys"] = {"keys": [key]}
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    @staticmethod
-    def openssl(*arguments, data=None):
-        return subprocess.run(["openssl", *map(str, arguments)], check=True, capture_output=True, input=data).stdout
-
-    def token(self, **claims):
-        now = int(time.time())
-        claims = {"iss": self.issuer, "aud": ["s3"], "sub": SUBJECT, "iat": now, "exp": now + 600, **claims}
-        text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "k1"}, claims))
-        return f"{text}.{base64url(self.openssl('dgst', '-sha256', '-sign', self.key, data=text.encode()))}"
 
 
 @pytest.fixture(scope="module")

@@ -269,7 +269,7 @@ struct ActionTests {
                 ListAccessKeys UserName=a -> AccessKeyMetadata.0.Status=Active
                 other: UpdateAccessKey AccessKeyId=old.key-1 Status=Inactive -> NoSuchEntity
                 GetAccessKeyLastUsed AccessKeyId=old.key-1 -> InvalidAction
-                GetAccessKeyInfo AccessKeyId=old.key-1 -> Account=111122223333
+                GetAccessKeyInfo AccessKeyId=old.key-1 -> Account=111122223333 UserName=a
                 GetAccessKeyInfo AccessKeyId=configured -> Account=111122223333
                 GetAccessKeyInfo AccessKeyId=none -> NoSuchEntity
                 DeleteUser UserName=a -> DeleteConflict

@@ -8,6 +8,7 @@ struct ModuleTests {
         "AccessPolicy": ["TextFormats"],
         "Addresses": [],
         "CChecksum": [],
+        "CConsolePages": [],
         "CJemalloc": [],
         "CRocksDB": [],
         "CRocksDBLogger": [],
@@ -36,6 +37,10 @@ struct ModuleTests {
         "AdminDocuments": [],
         // Of Metadata only the digest, which replication compares.
         "AdminAPI": ["Addresses", "AdminDocuments", "HTTPServer", "IAM", "Metadata", "Raft", "ReplicaCore", "Telemetry"],
+        "WebConsole": [
+            "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
+            "OpenID", "S3API", "Telemetry", "TextFormats",
+        ],
         "rustfs-admin": ["Addresses", "AdminDocuments", "Backup"],
         "RaftStorage": ["Checksum", "FileSystem", "Raft"],
         "PeerTransport": ["Addresses", "Checksum", "Telemetry"],
@@ -63,6 +68,7 @@ struct ModuleTests {
             "Configuration",
             "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI", "Notifications",
             "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry",
+            "WebConsole",
         ],
     ]
 
@@ -140,7 +146,8 @@ struct ModuleTests {
         // The test kit has its tests in FileSystemTests, which hold it to what POSIX does; StoredBodies in ObjectDataStoreTests, where
         // the ids are names of files.
         let untested: Set = [
-            "CChecksum", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileSystemTestKit", "StoredBodies", "rustfs-admin",
+            "CChecksum", "CConsolePages", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileSystemTestKit", "StoredBodies",
+            "rustfs-admin",
             "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })

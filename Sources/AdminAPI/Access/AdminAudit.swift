@@ -41,6 +41,6 @@ final class AdminAudit: Sendable {
         }
         if !event.target.isEmpty { metadata["target"] = "\(event.target)" }
         if leftOutCount > 0 { metadata["left_out"] = "\(leftOutCount)" }
-        logger.notice("administration", metadata: metadata)
+        logger.audit("administration", metadata: metadata)
     }
 }

@@ -42,12 +42,15 @@ enum AdminCaller: Sendable, Equatable {
     case certificate(String)
     /// From this machine, where no credentials are configured.
     case local
+    /// Signed in to the console, with this ARN.
+    case console(String)
 
     var description: String {
         switch self {
         case .token: "token"
         case .certificate(let subject): "certificate \(subject)"
         case .local: "local"
+        case .console(let principal): principal
         }
     }
 }

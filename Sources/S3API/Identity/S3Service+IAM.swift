@@ -1,11 +1,12 @@
-import AccessPolicy
+package import AccessPolicy
 import Crypto
-import HTTPServer
+package import HTTPServer
 import IAM
 import Logging
 import Metadata
 import NIOCore
 import NIOHTTP1
+import Telemetry
 
 /// The endpoint of IAM and STS: forms that are posted to the service itself, where S3 has nothing.
 extension S3Service {
@@ -30,7 +31,7 @@ extension S3Service {
         var action: String?
         do throws(IAMError) {
             let call: IAMCall
-            do throws(S3Error) { call = try await iamCall(request, requestID: requestID) } catch { throw IAMError(error) }
+            do throws(S3Error) { call = try await iamCall(request) } catch { throw IAMError(error) }
             // Not before: strangers could have each action counted with each error of a signature, and fill the metric.
             if IAMRequest.service(of: call.action) != nil { action = call.action }
             let value = try await iam.perform(call)
@@ -53,7 +54,7 @@ extension S3Service {
             // Who makes an access key need not have chosen its id.
             call.parameters.first { $0.name == name }?.value ?? answer.text("AccessKey", name)
         }
-        logger.notice(
+        logger.audit(
             "IAM action carried out",
             metadata: [
                 "action": "\(call.action)", "by": "\(call.identity.principal.arn ?? "anonymous")",
@@ -62,7 +63,7 @@ extension S3Service {
     }
 
     /// The call that the form makes, once its signature has been verified.
-    private func iamCall(_ request: HTTPRequest, requestID: String) async throws(S3Error) -> IAMCall {
+    private func iamCall(_ request: HTTPRequest) async throws(S3Error) -> IAMCall {
         let now = configuration.clock()
         let target = try S3Target(parsing: request.target)
         let plan = try BodyPlan(
@@ -86,14 +87,19 @@ extension S3Service {
             identity = try verify()
         }
         let fields = try S3Target.parseQuery(form.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }[...])
-        let sent = S3Request(
-            operation: .notImplemented("IAM"), method: request.method, bucket: "", key: [], query: S3Query(),
-            headers: request.headers, identity: identity, body: .none, requestID: requestID, nowMilliseconds: now,
-            isSecure: request.isSecure, remoteAddress: request.remoteAddress, eventLoop: request.eventLoop)
         return IAMCall(
             fields.string("Action") ?? "",
             fields.items.map { (name: $0.name, value: String(decoding: $0.value ?? [], as: UTF8.self)) },
-            identity: identity, nowMilliseconds: now, context: { sent.value(of: $0) })
+            identity: identity, nowMilliseconds: now, context: context(of: request, by: identity))
+    }
+
+    /// What conditions ask of a request that is no operation of S3.
+    package func context(of request: HTTPRequest, by identity: S3Identity) -> @Sendable (ContextKey) -> ContextValue? {
+        let sent = S3Request(
+            operation: .notImplemented("IAM"), method: request.method, bucket: "", key: [], query: S3Query(),
+            headers: request.headers, identity: identity, body: .none, requestID: "", nowMilliseconds: configuration.clock(),
+            isSecure: request.isSecure, remoteAddress: request.remoteAddress, eventLoop: request.eventLoop)
+        return { sent.value(of: $0) }
     }
 }
 

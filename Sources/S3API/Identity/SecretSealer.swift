@@ -1,4 +1,4 @@
-import Crypto
+package import Crypto
 import Metadata
 import NIOHTTP1
 import Synchronization
@@ -68,13 +68,13 @@ package final class SecretSealer: Sendable {
     }
 
     /// - Parameter context: without it the text does not open again, so that none can be put in another's place.
-    static func seal(_ bytes: [UInt8], with key: SymmetricKey, boundTo context: String) -> [UInt8] {
+    package static func seal(_ bytes: [UInt8], with key: SymmetricKey, boundTo context: String) -> [UInt8] {
         guard let box = try? AES.GCM.seal(bytes, using: key, authenticating: Array(context.utf8)), let combined = box.combined
         else { preconditionFailure("a key of 256 bits seals whatever is shorter than 64 GiB") }
         return Array(combined)
     }
 
-    static func open(_ sealed: [UInt8], with key: SymmetricKey, boundTo context: String) -> [UInt8]? {
+    package static func open(_ sealed: [UInt8], with key: SymmetricKey, boundTo context: String) -> [UInt8]? {
         guard let box = try? AES.GCM.SealedBox(combined: sealed) else { return nil }
         return (try? AES.GCM.open(box, using: key, authenticating: Array(context.utf8))).map { Array($0) }
     }

@@ -36,9 +36,14 @@ package final class AuditLog: Sendable {
         write("gRPC", isDenial: isDenial, accessKey: accessKey, from: address, ["request": "\(call)"])
     }
 
+    /// Somebody was not let into the console, or may not do that there.
+    package func write(consoleRequest: String, isDenial: Bool, accessKey: String?, from address: SocketAddress?) {
+        write("Console", isDenial: isDenial, accessKey: accessKey, from: address, ["request": "\(consoleRequest)"])
+    }
+
     /// An operation that `changesAccess` has succeeded.
     func write(_ operation: S3Operation, _ request: HTTPRequest, requestID: String) {
-        logger.notice(
+        logger.audit(
             "S3 access changed",
             metadata: [
                 "action": "\(operation.name)", "access_key": "\(Self.accessKey(of: request) ?? "")",
@@ -64,7 +69,7 @@ package final class AuditLog: Sendable {
         metadata["from"] = "\(NetworkAddress.text(address))"
         if let accessKey { metadata["access_key"] = "\(accessKey.prefix(Self.accessKeyCountMax))" }
         if leftOutCount > 0 { metadata["left_out"] = "\(leftOutCount)" }
-        logger.notice("\(message)", metadata: metadata)
+        logger.audit("\(message)", metadata: metadata)
     }
 
     /// Nil: the request shows none.

@@ -10,7 +10,7 @@ import Synchronization
 /// Names of operations and errors are those of the references of S3, IAM and STS; `error` is missing where there is none.
 /// A request that is none of an operation has the operation `Unknown`. So the sets of labels are bounded by what the service
 /// has. Any thread.
-final class S3Metrics: Sendable {
+package final class S3Metrics: Sendable {
     private struct Outcome: Hashable {
         var operation: String
         var status: UInt
@@ -22,8 +22,8 @@ final class S3Metrics: Sendable {
 
     init(factory: any MetricsFactory) { self.factory = factory }
 
-    static let requests = "rustfs_metadata_s3_requests_total"
-    static let duration = "rustfs_metadata_s3_request_duration_seconds"
+    package static let requests = "rustfs_metadata_s3_requests_total"
+    package static let duration = "rustfs_metadata_s3_request_duration_seconds"
 
     /// - Parameters:
     ///   - operation: its name, which must not come from a client; nil: none could be told.

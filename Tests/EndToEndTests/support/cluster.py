@@ -59,6 +59,7 @@ class Node:
         self.cluster, self.number, self.data = cluster, number, pathlib.Path(data)
         self.s3_port, self.admin_port, self.peer_port = s3_port, admin_port, peer_port
         self.grpc_port, self.grpc_address = grpc_port, f"127.0.0.1:{grpc_port}"
+        self.s3_url, self.console_url = f"http://127.0.0.1:{s3_port}", f"http://127.0.0.1:{admin_port}/console/"
         self.directory = cluster.directory / f"node-{number}"
         self.directory.mkdir(parents=True, exist_ok=True)
         self.log_path = self.directory / "server.log"

@@ -47,6 +47,7 @@ class Server:
         self.return_code = None
         self.s3_url = None
         self.admin_url = None
+        self.console_url = None
         self.grpc_address = None
         self.lines = []
         self._events = queue.Queue()
@@ -98,6 +99,8 @@ class Server:
                 self.s3_url = line.removeprefix("S3 endpoint: ").strip()
             elif line.startswith("Admin endpoint: "):
                 self.admin_url = line.removeprefix("Admin endpoint: ").strip()
+            elif line.startswith("Console: "):
+                self.console_url = line.removeprefix("Console: ").strip()
             elif line.startswith("gRPC endpoint: "):
                 self.grpc_address = line.removeprefix("gRPC endpoint: ").strip()
             elif line.strip() == "ready":

@@ -1,0 +1,66 @@
+#include "console_pages.h"
+
+#include <stddef.h>
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const console_page pages[] = {
+    {"access.js", (const unsigned char[]){
+#embed "pages/access.js"
+    , 0}},
+    {"api.js", (const unsigned char[]){
+#embed "pages/api.js"
+    , 0}},
+    {"app.js", (const unsigned char[]){
+#embed "pages/app.js"
+    , 0}},
+    {"buckets.js", (const unsigned char[]){
+#embed "pages/buckets.js"
+    , 0}},
+    {"deletion.js", (const unsigned char[]){
+#embed "pages/deletion.js"
+    , 0}},
+    {"folder.js", (const unsigned char[]){
+#embed "pages/folder.js"
+    , 0}},
+    {"icon.svg", (const unsigned char[]){
+#embed "pages/icon.svg"
+    , 0}},
+    {"index.html", (const unsigned char[]){
+#embed "pages/index.html"
+    , 0}},
+    {"object.js", (const unsigned char[]){
+#embed "pages/object.js"
+    , 0}},
+    {"operations.js", (const unsigned char[]){
+#embed "pages/operations.js"
+    , 0}},
+    {"overview.js", (const unsigned char[]){
+#embed "pages/overview.js"
+    , 0}},
+    {"rewind.js", (const unsigned char[]){
+#embed "pages/rewind.js"
+    , 0}},
+    {"settings.js", (const unsigned char[]){
+#embed "pages/settings.js"
+    , 0}},
+    {"sign-in.js", (const unsigned char[]){
+#embed "pages/sign-in.js"
+    , 0}},
+    {"policies.js", (const unsigned char[]){
+#embed "pages/policies.js"
+    , 0}},
+    {"style.css", (const unsigned char[]){
+#embed "pages/style.css"
+    , 0}},
+    {"ui.js", (const unsigned char[]){
+#embed "pages/ui.js"
+    , 0}},
+    {"uploads.js", (const unsigned char[]){
+#embed "pages/uploads.js"
+    , 0}},
+};
+
+const console_page *console_page_at(unsigned long index) {
+    return index < sizeof pages / sizeof pages[0] ? &pages[index] : NULL;
+}

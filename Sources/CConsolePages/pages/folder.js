@@ -1,0 +1,89 @@
+// One folder of a bucket, now or as it was. It reads one page at a time, so that its size does not matter.
+import {list, s3, session} from "./api.js";
+import {bucketHead} from "./buckets.js";
+import {askToDelete} from "./deletion.js";
+import {askToRewind} from "./rewind.js";
+import {ask, button, bytes, field, fill, go, h, later, link, note, pagedTable, row, tell, time} from "./ui.js";
+import {droppedFiles, upload} from "./uploads.js";
+
+export function folder({bucket, prefix = "", at, deleted}, signal) {
+  const place = h("div.card");
+  const chosen = new Set();
+  const title = "Name begins with";
+  const search = h("input.grow", {type: "search", placeholder: title, "aria-label": title, oninput: () => refresh()});
+  const remove = button("Delete", () => askToDelete(bucket, [...chosen]), "danger");
+
+  function choose(entry, isChosen) {
+    chosen[isChosen ? "add" : "delete"](entry);
+    remove.disabled = !chosen.size;
+  }
+  function cells(entry) {
+    const name = entry.key.slice(prefix.length);
+    const tick = !at && h("input", {type: "checkbox", "aria-label": `Select ${name}`, onchange: event => choose(entry, event.target.checked)});
+    if (entry.isFolder) return [tick, link(h("strong", name), "folder", {bucket, prefix: entry.key, at, deleted}), "", ""];
+    return [tick, link(name, "object", {bucket, key: entry.key, at}), entry.isDeleted ? h("span.bad", "deleted") : bytes(entry.size), time(entry.modified)];
+  }
+  function refresh() {
+    const query = {bucket, prefix: prefix + search.value, delimiter: "/", count: 100, at, versions: deleted};
+    chosen.clear();
+    remove.disabled = true;
+    return fill(place, later(() => pagedTable(["[Select].tick", "Name.name", "Size.number", "Modified.number.wide"], async marker => {
+      const {entries, next} = await list(query, marker, signal);
+      return {rows: entries.filter(entry => entry.isFolder || (entry.isLatest && entry.key !== prefix)).map(cells), next};
+    }, at || search.value ? "Nothing is here." : "Nothing is here yet. Drop files or folders on this page.")));
+  }
+  const selectAll = () => place.querySelectorAll(place.querySelector("input:not(:checked)") ? "input:not(:checked)" : "input").forEach(tick => tick.click());
+
+  const head = bucketHead(bucket, prefix, "Objects", at);
+  if (at) {
+    return [head, note("warning", `As it was at ${time(at)}`, row(
+      button("Back to now", () => go("folder", {bucket, prefix})), button("Another time", () => lookBack(bucket, prefix, at)),
+      session.may_administer && button("Rewind to this", () => askToRewind(bucket, prefix, at), "primary"))), search, refresh()];
+  }
+  takeDrops(files => upload(bucket, prefix, files), signal);
+  addEventListener("uploaded", () => chosen.size || refresh(), {signal});
+  return [
+    head,
+    row(
+      picker("Upload files", {multiple: true}, bucket, prefix, "primary"), picker("Upload folder", {webkitdirectory: true}, bucket, prefix),
+      button("New folder", () => createFolder(bucket, prefix)), button("Look back", () => lookBack(bucket, prefix)),
+      button("Select all shown", selectAll), remove),
+    row(search, field("Show deleted", "deleted", {type: "checkbox", checked: !!deleted, onchange: () => go("folder", {bucket, prefix, deleted: !deleted})})),
+    refresh(),
+  ];
+}
+
+function picker(text, attributes, bucket, prefix, kind) {
+  const input = h("input", {type: "file", hidden: true, ...attributes, onchange() {
+    upload(bucket, prefix, [...input.files].map(file => [file.webkitRelativePath || file.name, file]));
+    input.value = "";
+  }});
+  return [button(text, () => input.click(), kind), input];
+}
+
+function takeDrops(take, signal) {
+  for (const type of ["dragover", "dragleave", "drop"]) {
+    addEventListener(type, event => {
+      if (!event.dataTransfer.types.includes("Files")) return;
+      event.preventDefault();
+      document.querySelector("main").classList.toggle("dropping", type === "dragover");
+      if (type === "drop") droppedFiles(event.dataTransfer).then(take, error => tell(error.message, "bad"));
+    }, {signal});
+  }
+}
+
+const createFolder = (bucket, prefix) => ask("New folder", field("Name", "name", {required: true}), "Create", async ({name}) => {
+  const key = prefix + name.replace(/\/*$/, "/");
+  await s3("PUT", {bucket, key});
+  return key;
+}, {then: key => go("folder", {bucket, prefix: key})});
+
+const lookBack = (bucket, prefix, from = Date.now()) => ask(
+  "See this folder as it was",
+  field("Time", "moment", {type: "datetime-local", step: 1, required: true, value: time(from), hint: "In your time zone. The bucket must have kept versions then."}),
+  "Show", async ({moment}) => {
+    // Times are shown in whole seconds: what is shown with this one belongs to it.
+    const at = new Date(Math.min(+new Date(moment) + 999, Math.max(+new Date(moment), Date.now() - 1000))).toISOString();
+    await list({bucket, prefix, at, count: 1, delimiter: "/"});
+    return at;
+  }, {then: at => go("folder", {bucket, prefix, at})});

@@ -1,0 +1,104 @@
+// The cluster as this node sees it, what is wrong with it, and the last hour.
+import {overview, session} from "./api.js";
+import {replaceButton, toneOf} from "./operations.js";
+import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
+
+const perSecond = value => `${number(value)}/s`;
+const charts = [
+  ["Requests", perSecond, {requests: "now"}],
+  ["Errors", perSecond, {failed: "5xx", refused: "4xx"}],
+  ["Latency", seconds => `${number(seconds * 1000)} ms`, {median: "median", p99: "p99"}],
+  ["Bytes at the S3 endpoint", value => `${bytes(value)}/s`, {bytes_received: "in", bytes_sent: "out"}],
+];
+
+export async function cluster(_, signal) {
+  const [health, picture, plots] = [h("div.stack", {"aria-live": "polite"}), h("div"), h("div.columns")];
+  let history = [];
+  async function look() {
+    const state = await overview(history.at(-1)?.time ?? 0);
+    history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
+    const found = [...problems(state, history)];
+    update(health, found.length ? found : allIsWell(state.node.cluster));
+    update(picture, nodes(state));
+    update(plots, charts.map(each => chart(...each, history)));
+    return state.node;
+  }
+  const {version} = await look();
+  every(2000, signal, () => look().catch(error => update(health, note(
+    "bad", error.message, h("p", "What you see is out of date. Every other node serves this console, too.")))));
+  return [
+    row(h("h1", "Overview"), h("span.quiet", `Version ${version}`)), health, card("Nodes", null, picture),
+    h("h2", "S3 requests at this node"), plots,
+  ];
+}
+
+function allIsWell(status) {
+  const voters = status?.nodes.filter(node => node.role !== "learner").length ?? 1;
+  const spare = Math.floor((voters - 1) / 2);
+  return note("good", `All is well. ${spare ? `The cluster goes on if ${counted(spare, "node fails", "nodes fail")}.` : "With three nodes, one may fail."}`);
+}
+
+function* problems({node: {cluster: status, not_ready}, disk, time: now}, history) {
+  const guide = page => h("small", `More in docs/operations/${page}.md`);
+  const readLog = () => code("journalctl -u rustfs-metadata -n 100");
+  if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
+    yield note("bad", "The cluster has no leader", h("p", "Nothing can be written until a majority of the nodes run and reach each other."), guide("lose-the-quorum"));
+  } else if (not_ready) {
+    yield note("bad", "This node serves no requests", h("p", `The reason: ${not_ready}.`), readLog());
+  }
+  for (const node of status?.nodes ?? []) {
+    const replace = session.may_administer && status.leader_id && row(replaceButton(node, status, `Replace node ${node.id}`));
+    if (node.status === "unreachable") {
+      yield note(
+        "bad", `Node ${node.id} does not answer`, h("p", `Start it again at ${node.address}. It catches up by itself. If its disk is lost, replace it.`),
+        code("systemctl start rustfs-metadata"), replace, guide("lose-a-node"));
+    } else if (node.status === "failed") {
+      yield note("bad", `Node ${node.id} has failed`, h("p", "Its log tells why. A node that has lost its disk must be replaced."), readLog(), replace, guide("lose-a-disk"));
+    } else if (node.status === "lagging") {
+      yield note("warning", `Node ${node.id} is behind`, h("p", "If that lasts, look at its disk and its network."), code("rustfs-admin metadata lag"));
+    }
+  }
+  if (status?.bodies.damaged_blocks) {
+    const {damaged_blocks, repaired_blocks} = status.bodies;
+    yield note("warning", "The disk of this node damages data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Change the disk.`), guide("lose-a-disk"));
+  }
+  if (disk?.available_bytes < disk?.total_bytes / 10) {
+    yield note("warning", "The disk of this node is more than 90 % full", h("p", "Delete objects or old versions, or give it more space."), guide("full-disk"));
+  }
+  if (history.some(point => point.failed && point.time > now - 60)) {
+    yield note("warning", "Requests have failed in the last minute", h("p", "The log of this node has their codes."), readLog());
+  }
+}
+
+function nodes({node: {cluster: status, not_ready}, disk}) {
+  const space = disk && ["Disk", `${bytes(disk.available_bytes)} of ${bytes(disk.total_bytes)} free`];
+  const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : "healthy", [space]));
+  const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
+    ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
+    node.applied_index !== undefined && ["Applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
+    node.bodies_missing !== undefined && ["Bodies", node.bodies_missing ? `${number(node.bodies_missing)} on their way (${bytes(node.bodies_missing_bytes)})` : "all there"],
+    node.id === status.node_id && space,
+  ]);
+  return [true, false].map(leads => status.nodes.filter(node => (node.id === status.leader_id) === leads))
+    .filter(tier => tier.length).map(tier => h("div.tier", tier.map(member)));
+}
+
+function chart(title, format, labels, history) {
+  if (history.length < 2) return card(title, null, h("p.quiet", "The first figures come within ten seconds."));
+  const names = Object.keys(labels);
+  const [first, last] = [history[0], history.at(-1)];
+  const top = Math.max(...history.flatMap(point => names.map(name => point[name] ?? 0)));
+  const place = (point, name) => `${(point.time - first.time) / (last.time - first.time) * 100} ${100 - point[name] / (top || 1) * 100}`;
+  // A point without neighbours shows as a dot.
+  const line = name => history.map((point, index) =>
+    (point[name] === undefined ? "" : `${history[index - 1]?.[name] === undefined ? "M" : "L"}${place(point, name)}h0`)).join("");
+  const clock = point => time(point.time * 1000).slice(11);
+  return h(
+    "div.card.chart",
+    row(h("strong.grow", title), names.map((name, index) => h(`span.series-${index}`, `${labels[name]} ${last[name] === undefined ? "–" : format(last[name])}`))),
+    h("small", format(top)),
+    h("svg", {viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": `${title}: at most ${format(top)} since ${clock(first)}`},
+      names.map((name, index) => h(`path.series-${index}`, {d: line(name)}))),
+    row(h("small.grow", clock(first)), h("small", clock(last))));
+}

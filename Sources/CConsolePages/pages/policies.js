@@ -1,0 +1,81 @@
+// Writing a policy, and asking the node what policies allow.
+import {bucketNames, bucketPolicy, iamList, unless} from "./api.js";
+import {ask, button, field, fill, form, h, later, row, show, table} from "./ui.js";
+
+const grants = {
+  "Read": ["s3:GetObject"],
+  "List and read": ["s3:ListBucket", "s3:GetObject"],
+  "Write": ["s3:PutObject", "s3:AbortMultipartUpload"],
+  "List, read, write and delete": ["s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload", "s3:DeleteObject"],
+};
+const pretty = value => JSON.stringify(value, null, 2);
+const userChoices = async () => (await iamList("ListUsers", "Users").catch(unless(403)) ?? []).map(user => [user.Arn, user.UserName]);
+
+/** The field `PolicyDocument`, and a form that writes statements into it. With a `bucket` it is that bucket's policy. */
+export function policyEditor(stored, bucket) {
+  const editor = field("Document", "PolicyDocument", {rows: 12, required: !bucket, value: stored && pretty(JSON.parse(stored))});
+  const add = async () => ask("Allow something", [
+    bucket ? field("Who", "who", {options: [...await userChoices(), ["*", "Everybody, also without a key"]]}) : field("Bucket", "bucket", {required: true}),
+    field("May", "grant", {options: Object.keys(grants)}), field("Keys that begin with", "prefix", {hint: "Empty: the whole bucket"}),
+  ], "Add", values => {
+    const policy = JSON.parse(editor.control.value.trim() || '{"Version": "2012-10-17"}');
+    editor.control.value = pretty({...policy, Statement: [policy.Statement ?? [], statements({bucket, ...values})].flat()});
+  }, {then() {}});
+  return Object.assign(h("div.stack", row(button("Allow something", add)), editor), {control: editor.control});
+}
+
+function statements({who, bucket, grant, prefix}) {
+  const head = {Effect: "Allow", Principal: who && {AWS: who}};
+  const onObjects = {...head, Action: grants[grant].filter(action => action !== "s3:ListBucket"), Resource: `arn:aws:s3:::${bucket}/${prefix}*`};
+  const listing = {...head, Action: "s3:ListBucket", Resource: `arn:aws:s3:::${bucket}`, Condition: prefix ? {StringLike: {"s3:prefix": `${prefix}*`}} : undefined};
+  return grants[grant].includes("s3:ListBucket") ? [onObjects, listing] : [onObjects];
+}
+
+/** IAM simulates no caller without a policy: this one allows nothing that is asked. */
+const emptyPolicy = JSON.stringify({Version: "2012-10-17", Statement: {Effect: "Allow", Action: "sts:GetCallerIdentity", Resource: "*"}});
+
+/** `questions` are words for actions, by their names. `who` is an ARN; empty: somebody without policies. */
+async function simulate(who, resource, questions, more) {
+  const [action, caller] = who ? ["SimulatePrincipalPolicy", {PolicySourceArn: who}] : ["SimulateCustomPolicy", {PolicyInputList: [emptyPolicy]}];
+  const results = await iamList(action, "EvaluationResults", {...caller, ...more, ActionNames: Object.keys(questions), ResourceArns: [resource]});
+  return results.map(result => [
+    questions[result.EvalActionName], result.EvalDecision === "allowed" ? h("strong.good", "allowed") : h("span.bad", "denied"),
+    result.Explanation + (result.MissingContextValues ? "; a condition may decide otherwise for a real request" : ""),
+  ]);
+}
+
+const verdicts = rows => table(["What", "Answer", "Why.name.quiet"], rows.flat());
+
+const inBucket = (who, bucket, key, ResourcePolicy) => [
+  simulate(who, `arn:aws:s3:::${bucket}/${key}`, {
+    "s3:GetObject": "Read it", "s3:PutObject": "Write it", "s3:DeleteObject": "Delete it", "s3:DeleteObjectVersion": "Delete its versions",
+  }, {ResourcePolicy}),
+  simulate(who, `arn:aws:s3:::${bucket}`, {"s3:ListBucket": "List its folder"}, {
+    ResourcePolicy, "ContextEntries.member.1.ContextKeyName": "s3:prefix", "ContextEntries.member.1.ContextKeyValues": [key.replace(/[^/]*$/, "")],
+  }),
+  simulate(who, `arn:aws:s3:::${bucket}`, {"s3:PutBucketPolicy": "Change the bucket's policy", "s3:DeleteBucket": "Delete the bucket"}, {ResourcePolicy}),
+];
+
+/** A form that answers at once, and again when it is sent. */
+function inquiry(choice, answer) {
+  const key = field("Object", "key", {required: true, value: "example.txt"});
+  const place = h("div");
+  const run = () => fill(place, later(async () => verdicts(await Promise.all(await answer(choice.control.value, key.control.value)))));
+  choice.control.addEventListener("change", run);
+  return [form(h("div.fields", choice, key), "Check", run), run(), h("small", "Access control lists and public access blocks are not considered.")];
+}
+
+/** By a policy that need not be saved yet. */
+export async function checkBucketPolicy(bucket, document) {
+  const choice = field("Who", "who", {options: [["", "Somebody without rights of their own"], ...await userChoices()]});
+  show("What this policy allows", inquiry(choice, (who, key) => inBucket(who, bucket, key, document)));
+}
+
+/** What a user may do, by all policies. */
+export async function rightsOf(who) {
+  return inquiry(field("Bucket", "bucket", {options: await bucketNames().catch(unless(403))}), async (bucket, key) => [
+    ...bucket ? inBucket(who, bucket, key, await bucketPolicy(bucket)) : [],
+    simulate(who, "arn:aws:s3:::*", {"s3:ListAllMyBuckets": "List the buckets", "s3:CreateBucket": "Create any bucket"}),
+    simulate(who, "*", {"iam:CreateUser": "Create users"}),
+  ]);
+}

@@ -1,0 +1,40 @@
+// The way back to what a folder was (docs/operations/rewind.md).
+import {admin} from "./api.js";
+import {ask, code, counted, fill, go, h, later, number, show, table, time} from "./ui.js";
+
+const outcomes = {
+  bring_back: "Brought back", replace: "Replaced by the old version", remove: "Removed",
+  written_meanwhile: "Left: written meanwhile", unknown: "Left: its past is unknown",
+};
+
+export function askToRewind(bucket, prefix, to) {
+  const progress = h("p.quiet");
+  let index, isPlanned, isLeft;
+
+  async function walk(perform) {
+    const found = {};
+    let after, count = 0;
+    do {
+      const part = await admin("POST", "/buckets/rewind", {bucket, prefix, to, index, after, perform});
+      [index, after] = [part.index, part.next];
+      for (const {key, outcome} of part.keys) {
+        const kind = (found[outcome] ??= {count: 0, keys: []});
+        if (kind.count++ < 5) kind.keys.push(key);
+      }
+      fill(progress, after && `${counted(count += part.keys.length, "key")} so far…`);
+    } while (after && !isLeft);
+    isPlanned = true;
+    const rows = Object.entries(found).map(([outcome, kind]) => [outcomes[outcome], number(kind.count), kind.keys.join("\n")]);
+    return [after && h("p.warning", "It was broken off. Rewind again for the rest."), table(["What", "Keys.number", "Such as.name"], rows, "Everything is as it was then.")];
+  }
+  const quoted = `'${prefix.replaceAll("'", "'\\''")}'`;
+  ask(`Rewind ${bucket}/${prefix} to ${time(to)}`, [
+    h("p", "Old versions come back as new ones. No version is deleted."), later(() => walk(false)), progress,
+  ], "Rewind", () => {
+    if (!isPlanned) throw new Error("It is not known yet what would change.");
+    return walk(true);
+  }, {then(report) {
+    show("Rewound", report, h("p", "This undoes it:"), code(`rustfs-admin bucket rewind --bucket ${bucket} --prefix ${quoted} --to ${index} --yes`))
+      .addEventListener("close", () => go("folder", {bucket, prefix}));
+  }}).addEventListener("close", () => (isLeft = true));
+}

@@ -1,0 +1,57 @@
+package import Logging
+import Synchronization
+
+/// The newest audit lines of this process, in memory, whatever the level of the log is. Any thread.
+package final class AuditTrail: Sendable {
+    package struct Entry: Encodable, Sendable {
+        /// In milliseconds since 1970.
+        package var time: Int64
+        package var message: String
+        package var fields: [String: String]
+    }
+
+    package static let entryCountMax = 1000
+    /// Of a field: clients choose some of them.
+    private static let byteCountMax = 512
+    fileprivate static let source = "audit"
+
+    private let kept = Mutex<[Entry]>([])
+
+    package init() {}
+
+    /// The newest first.
+    package var entries: [Entry] { kept.withLock { $0.reversed() } }
+
+    /// Takes what `Logger.audit` writes.
+    package var handler: any LogHandler { Handler(trail: self) }
+
+    private struct Handler: LogHandler {
+        let trail: AuditTrail
+        var logLevel = Logger.Level.notice
+        var metadata: Logger.Metadata = [:]
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+
+        func log(event: LogEvent) {
+            guard event.source == AuditTrail.source else { return }
+            let fields = (event.metadata ?? [:]).mapValues { value in
+                String(decoding: value.description.utf8.prefix(AuditTrail.byteCountMax), as: UTF8.self)
+            }
+            let entry = Entry(time: LineLogHandler.wallClock(), message: event.message.description, fields: fields)
+            trail.kept.withLock { kept in
+                if kept.count == AuditTrail.entryCountMax { kept.removeFirst() }
+                kept.append(entry)
+            }
+        }
+    }
+}
+
+extension Logger {
+    /// A notice of who did what, or was refused.
+    package func audit(_ message: Message, metadata: Metadata) {
+        notice(message, metadata: metadata, source: AuditTrail.source)
+    }
+}

@@ -1,0 +1,202 @@
+import AccessPolicy
+package import AdminAPI
+import AdminDocuments
+import Crypto
+package import HTTPServer
+package import Logging
+package import Metadata
+import NIOCore
+import NIOHTTP1
+package import S3API
+package import Telemetry
+
+/// Serves the console's pages, and passes their requests on to S3, IAM and the administration interface
+/// (docs/decisions/0020-console.md).
+package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
+    let settings: ConsoleSettings
+    let s3: S3Service<Engine>
+    let tickets: Tickets
+    let logger: Logger
+    private let admin: AdminService
+    private let history: RequestHistory
+    private let trail: AuditTrail
+
+    package init(
+        _ settings: ConsoleSettings, s3: S3Service<Engine>, admin: AdminService, history: RequestHistory, trail: AuditTrail,
+        logger: Logger
+    ) {
+        (self.settings, self.s3, self.admin) = (settings, s3, admin)
+        (self.history, self.trail, self.logger) = (history, trail, logger)
+        tickets = Tickets(masterSecrets: s3.configuration.masterSecrets)
+    }
+
+    /// In seconds since 1970.
+    var now: Int { Int(s3.configuration.clock() / 1000) }
+
+    package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse { admin.respond(toMalformed: reason) }
+
+    package func reply(to request: HTTPRequest) -> HTTPReply {
+        let root = "/console/"
+        guard request.target.utf8.starts(with: root.utf8) else {
+            if settings.sharesAddress, request.target != "/console" { return admin.reply(to: request) }
+            return .now(HTTPResponse(status: .found, headers: ["Location": root]))
+        }
+        if let refusal = admin.refusalOfHost(of: request) { return .now(refusal.inert) }
+        let rest = request.target.utf8.dropFirst(root.utf8.count)
+        // Browsers escape all else, and to compare other text may take long.
+        guard rest.allSatisfy({ $0 < 0x80 }) else { return .now(admin.error(.noSuchPage, request).inert) }
+        let path = String(decoding: rest.prefix { $0 != UInt8(ascii: "?") }, as: UTF8.self)
+        let query = String(decoding: rest.dropFirst(path.utf8.count + 1), as: UTF8.self)
+        if [.GET, .HEAD].contains(request.method), let page = ConsolePage.all[path.isEmpty ? "index.html" : path] {
+            return .now(page.response(to: request))
+        }
+        return .promised { [self] promise in
+            Task {
+                let step: Step
+                do throws(AdminError) { step = try await self.step(request, path, query) } catch {
+                    step = .respond(admin.error(error, request))
+                }
+                promise.complete { [self] in take(step).map { $0.inert } }
+            }
+        }
+    }
+
+    /// What is left to do on the connection's event loop.
+    private enum Step: Sendable {
+        case respond(HTTPResponse)
+        case s3(HTTPRequest)
+        case content(HTTPRequest)
+        case admin(HTTPRequest, by: String)
+    }
+
+    private func take(_ step: Step) -> HTTPReply {
+        switch step {
+        case .respond(let response): .now(response)
+        case .s3(let request): s3.reply(to: request)
+        case .content(let request): s3.reply(to: request).map { $0.asContent }
+        case .admin(let request, let principal): .later { [admin] in await admin.respond(to: request, by: principal) }
+        }
+    }
+
+    /// A target that is passed on stands in the query: in a path, browsers would resolve the `..` that a key may have.
+    private func step(_ request: HTTPRequest, _ path: String, _ query: String) async throws(AdminError) -> Step {
+        switch (request.method, path) {
+        case (.GET, "api/sign-in"): return .respond(waysToSignIn)
+        case (.POST, "api/sign-in"): return .respond(try await signInByKey(request))
+        case (.POST, "api/openid/begin"): return .respond(try await leaveForProvider(request))
+        case (.POST, "api/openid/finish"): return .respond(try await signInByProvider(request))
+        case (.GET, "api/session"): return .respond(try await renew(request))
+        case (_, "api/s3"):
+            let signer = RequestSigner(try await caller(of: request), s3.configuration)
+            return .s3(try answering { () throws(S3Error) in try signer.signed(request, target: query) })
+        case (.POST, "api/iam"):
+            let signer = RequestSigner(try await caller(of: request), s3.configuration, service: "iam")
+            let hash = SHA256.hash(data: try request.smallBody(upTo: 64 << 10)).hexadecimal
+            return .s3(try answering { () throws(S3Error) in try signer.signed(request, target: "/", payloadHash: hash) })
+        case (.POST, "api/share"): return .respond(try await share(request))
+        case (.GET, "api/content"): return .respond(try contentTicket(request, target: query))
+        case (.GET, "content"): return .content(try await content(request, ticket: query))
+        case (.GET, "api/overview"):
+            try await authorize(.viewCluster, request)
+            let overview = Overview(
+                node: await admin.nodeState(), disk: await settings.disk(), time: now,
+                history: history.points(after: Int(query) ?? 0))
+            return .respond(HTTPResponse(json: overview))
+        case (.GET, "api/audit"):
+            try await authorize(.administerCluster, request)
+            return .respond(HTTPResponse(json: trail.entries))
+        case (_, "api/admin"):
+            var passed = request
+            passed.target = query
+            return .admin(passed, by: try await authorize(.administerCluster, request).arn)
+        default: throw .noSuchPage
+        }
+    }
+
+    @discardableResult
+    private func authorize(_ action: Action, _ request: HTTPRequest) async throws(AdminError) -> S3Credential {
+        // The overview is needed most when there is no quorum, and /metrics tells everybody as much.
+        let caller = try await caller(of: request, isNewest: action != .viewCluster)
+        guard s3.allows(action, to: caller, in: request) else {
+            s3.audit.write(
+                consoleRequest: action.name, isDenial: true, accessKey: caller.accessKey, from: request.remoteAddress)
+            throw AdminError(
+                .forbidden, "AccessDenied", "No policy of the root account allows \(action.name) to \(caller.arn).")
+        }
+        return caller
+    }
+
+    // MARK: Links
+
+    /// An image, a video and a download cannot send the session in a header. They get a URL that reads this one target.
+    private func contentTicket(_ request: HTTPRequest, target: String) throws(AdminError) -> HTTPResponse {
+        let session = try session(of: request)
+        let ticket = tickets.seal(Content(session: session, target: target), for: .content, until: session.ticketEnd(now))
+        return HTTPResponse(json: ["url": "content?\(ticket)"])
+    }
+
+    private func content(_ request: HTTPRequest, ticket: String) async throws(AdminError) -> HTTPRequest {
+        guard let content: Content = tickets.open(ticket, for: .content, now: now) else { throw .signedOut }
+        let signer = RequestSigner(try await credential(of: content.session), s3.configuration)
+        // Whoever has the URL adds nothing to what is signed.
+        var request = request
+        request.headers = HTTPHeaders(request.headers.filter { !ASCIICase.hasPrefix($0.name, "x-") })
+        return try answering { () throws(S3Error) in try signer.signed(request, target: content.target) }
+    }
+
+    private func share(_ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {
+        let caller = try await caller(of: request)
+        let fields = try request.fields("target", "host", "seconds")
+        let (target, host) = (try fields.text("target"), try fields.text("host"))
+        let asked = try fields.number("seconds", in: 1...UInt64(s3.configuration.limits.presignedSecondsMax)) ?? 3600
+        let seconds = min(Int(asked), (caller.expiresAt ?? .max) - now)
+        let signed = try answering { () throws(S3Error) in
+            try RequestSigner(caller, s3.configuration).presigned(target, host: host, seconds: seconds)
+        }
+        logger.audit(
+            "Console link shared", metadata: ["by": "\(caller.arn)", "path": "\(target.prefix(256))", "seconds": "\(seconds)"])
+        return HTTPResponse(json: Link(target: signed, seconds: seconds))
+    }
+
+    private func answering<Value>(_ body: () throws(S3Error) -> Value) throws(AdminError) -> Value {
+        do throws(S3Error) { return try body() } catch { throw AdminError(error) }
+    }
+}
+
+private struct Overview: Encodable {
+    var node: NodeStateDocument
+    var disk: ConsoleSettings.Disk?
+    var time: Int
+    var history: [RequestHistory.Point]
+}
+
+private struct Content: Codable {
+    var session: ConsoleSession
+    var target: String
+}
+
+private struct Link: Encodable {
+    var target: String
+    var seconds: Int
+}
+
+extension HTTPRequest {
+    fileprivate func smallBody(upTo byteCountMax: Int) throws(AdminError) -> [UInt8] {
+        guard case .collected(let bytes) = body, bytes.readableBytes <= byteCountMax else {
+            throw .malformed("The body must have a Content-Length of at most \(byteCountMax).")
+        }
+        return Array(bytes.readableBytesView)
+    }
+
+    /// Of a body in JSON. A page of another origin cannot send that type.
+    func fields(_ names: String...) throws(AdminError) -> RequestFields {
+        guard headers.first(name: "content-type") == "application/json" else { throw .malformed("The body must be JSON.") }
+        return try RequestFields(try smallBody(upTo: 8 << 10), known: names)
+    }
+}
+
+extension AdminError {
+    fileprivate static let noSuchPage = AdminError(.notFound, "NotFound", "The console has no such page.")
+
+    init(_ error: S3Error) { self.init(error.status, error.code, error.message) }
+}

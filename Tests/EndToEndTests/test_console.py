@@ -1,0 +1,393 @@
+"""A real browser uses every page of the console, on three nodes. What it has done is looked at by S3, on another node."""
+
+import datetime
+import json
+import os
+import pathlib
+import time
+import urllib.parse
+
+import pytest
+import requests
+from playwright.sync_api import expect
+
+from support.bulk import put_many
+from support.clients import make_client
+from support.cluster import Cluster, wait_until
+from support.console import SCREENSHOTS, Console, chromium
+from support.provider import CLIENT_SECRET, Provider
+from support.receiver import Receiver
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with chromium() as browser:
+        yield browser
+
+
+@pytest.fixture
+def console(browser):
+    console = Console(browser)
+    yield console
+    console.context.close()
+    assert not console.errors
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    provider = Provider(tmp_path_factory.mktemp("provider"))
+    yield provider
+    provider.server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def cluster(workspace, provider):
+    receiver = Receiver()
+    (workspace / "client.secret").write_text(CLIENT_SECRET)
+    cluster = Cluster(workspace / "console", extra=receiver.configuration + f"""
+openid:
+  providers: [{{issuer: "{provider.issuer}", client_ids: [console], ca_file: {provider.certificate}}}]
+console:
+  openid:
+    issuer: {provider.issuer}
+    client_id: console
+    client_secret_file: {workspace / "client.secret"}
+    roles: ["arn:aws:iam::440926531668:role/admins", "arn:aws:iam::440926531668:role/staff"]
+""")
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+        receiver.close()
+
+
+@pytest.fixture(scope="module")
+def node(cluster):
+    return cluster.nodes[0]
+
+
+@pytest.fixture(scope="module")
+def s3(cluster):
+    return make_client(cluster.nodes[1])
+
+
+@pytest.fixture
+def versioned(s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    return bucket
+
+
+def contents(s3, bucket):
+    keys = [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
+    return {key: s3.get_object(Bucket=bucket, Key=key)["Body"].read() for key in keys}
+
+
+def test_signing_in_and_out(console, node):
+    asked = []
+    console.page.on("request", lambda request: asked.append(request.url))
+    console.sign_in(node, ("rustfsadmin", "wrong"))
+    console.sees("is wrong")
+    sizes = console.page.evaluate("performance.getEntries().map(entry => entry.transferSize ?? 0)")
+    assert 50_000 < sum(sizes) < 300_000
+    console.inspect("sign-in")
+    console.fill(console.page, {"Secret key": "rustfsadmin"})
+    console.press("Sign in")
+    console.sees("All is well")
+    console.page.reload()
+    console.sees("All is well")
+    assert "rustfsadmin" not in json.dumps(console.context.storage_state())
+    console.press("Sign out")
+    console.sees("Secret key")
+    assert "ticket" not in json.dumps(console.context.storage_state())
+    assert all(url.startswith(node.console_url) for url in asked)
+
+
+def test_a_provider_signs_in_whom_a_role_trusts(console, node, provider, bucket):
+    iam = make_client(node, service="iam")
+    for role, user, policy in (("admins", "boss", "admin"), ("staff", "carol", "AmazonS3ReadOnlyAccess")):
+        iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": {
+            "Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Condition": {"StringEquals": {f"{provider.name}:sub": user}},
+            "Principal": {"Federated": f"arn:aws:iam::440926531668:oidc-provider/{provider.name}"}}}))
+        iam.attach_role_policy(RoleName=role, PolicyArn=f"arn:aws:iam::aws:policy/{policy}")
+    console.page.goto(f"{node.console_url}?code=of-a-stranger&state=guessed")
+    console.sees("was not begun here")
+    for provider.user, outcome in (("mallory", "No role of console.openid.roles trusts mallory"), ("carol", bucket)):
+        console.press("Continue with 127.0.0.1")
+        console.sees(outcome)
+    expect(console.page.locator("header nav a")).to_have_text(["Buckets", "Access"])
+
+
+def test_files_and_folders_are_dropped_and_deleted(console, node, s3, tmp_path):
+    files = {"tour/a b+c%20&<i>é.txt": b"odd", "tour/day 1/empty": b"", "notes.txt": b"new"}
+    for name, body in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_bytes(body)
+    console.sign_in(node, page="buckets")
+    console.press("Create bucket")
+    console.answer("Create", {"Name": "photos"})
+    console.sees("Nothing is here yet")
+    s3.put_object(Bucket="photos", Key="notes.txt", Body=b"old")
+    tools = console.context.new_cdp_session(console.page)
+    data = {"items": [], "files": [str(tmp_path / "tour"), str(tmp_path / "notes.txt")], "dragOperationsMask": 1}
+    for kind in ("dragEnter", "dragOver", "drop"):
+        tools.send("Input.dispatchDragEvent", {"type": kind, "x": 600, "y": 400, "data": data})
+    console.sees("2 of 3 files uploaded")
+    console.sees("It exists already")
+    assert contents(s3, "photos") == {**files, "notes.txt": b"old"}
+    console.inspect("folder")
+    console.press("Replace")
+    console.sees("3 of 3 files uploaded")
+    assert contents(s3, "photos") == files
+    console.press("Close")
+
+    for key in ("tour/../notes.txt", "tour/\x01", "tour//\n"):
+        s3.put_object(Bucket="photos", Key=key, Body=b"1")
+    console.follow("Buckets")
+    console.inspect("buckets")
+    console.follow("photos", "tour/", "../", "notes.txt")
+    console.sees("1 B")
+    console.follow("photos")
+    console.page.get_by_label("Select tour/").check()
+    console.press("Delete")
+    console.sees("5 objects, 6 B. This cannot be undone.")
+    console.inspect("delete")
+    s3.put_object(Bucket="photos", Key="tour/not shown")
+    console.answer("Delete")
+    assert sorted(contents(s3, "photos")) == ["notes.txt", "tour/not shown"]
+
+
+def test_a_folder_is_read_as_it_is_scrolled(console, node, bucket):
+    put_many(node.s3_port, bucket, [f"k{number:03}" for number in range(350)])
+    console.sign_in(node, page=f"folder?bucket={bucket}")
+    rows = console.page.locator("tbody tr")
+    expect(rows).to_have_count(100)
+    rows.last.scroll_into_view_if_needed()
+    expect(rows).to_have_count(200)
+    console.page.get_by_role("searchbox").fill("k34")
+    expect(rows).to_have_count(10)
+
+
+def test_objects_are_shown_and_nothing_of_them_runs(console, node, s3, bucket):
+    script = "<script>localStorage.stolen = 1</script>"
+    drawing = f'<svg xmlns="http://www.w3.org/2000/svg" width="200" height="200"><circle cx="99" cy="99" r="90" fill="teal"/>{script}</svg>'
+    s3.put_object(Bucket=bucket, Key="é (1).html", Body=script, ContentType="text/html")
+    s3.put_object(Bucket=bucket, Key="drawing", Body=drawing, ContentType="image/svg+xml")
+    s3.put_object(Bucket=bucket, Key="film.webm", Body=(pathlib.Path(__file__).parent / "support/black-16x16.webm").read_bytes())
+    console.sign_in(node, page=f"folder?bucket={bucket}")
+    console.follow("drawing")
+    expect(console.page.locator("img.preview")).to_have_js_property("naturalWidth", 200)
+    console.follow(bucket, "film.webm")
+    expect(console.page.locator("video")).to_have_js_property("videoWidth", 16)
+    console.follow(bucket, "é (1).html")
+    console.sees(script)
+    with console.page.expect_download() as download:
+        console.press("Download")
+    assert download.value.suggested_filename == "é (1).html" and download.value.path().read_text() == script
+    assert console.page.evaluate("localStorage.stolen") is None
+    console.press("Share")
+    console.answer("Make link", {"Valid for": "10 minutes"})
+    link = console.page.get_by_label("Link", exact=True).input_value()
+    assert link.startswith(node.s3_url) and "X-Amz-Expires=600&" in link and requests.get(link).text == script
+
+
+def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versioned):
+    s3.put_object(Bucket=versioned, Key="list.txt", Body="milk\neggs\nbread\n")
+    # The page takes whole seconds.
+    moment = int(time.time()) + 1
+    wait_until(lambda: time.time() > moment + 1, 5, "that second is over")
+    s3.put_object(Bucket=versioned, Key="list.txt", Body="milk\nbread\ntea\n")
+    s3.put_object(Bucket=versioned, Key="list.txt.locked", Body="pay")
+    s3.delete_object(Bucket=versioned, Key="list.txt")
+    console.sign_in(node, page=f"folder?bucket={versioned}")
+    console.page.get_by_label("Show deleted").click()
+    console.sees("deleted", console.page.locator("tbody"))
+    console.follow("list.txt")
+    console.press("Undelete")
+    console.press("Add tag")
+    console.fill(console.card("Tags"), {"Key": "shop", "Value": "corner"})
+    console.press("Save")
+    console.sees("Tags saved")
+    assert s3.get_object_tagging(Bucket=versioned, Key="list.txt")["TagSet"] == [{"Key": "shop", "Value": "corner"}]
+    console.inspect("object")
+    console.press("Compare")
+    expect(console.page.locator("del, ins")).to_have_text(["- eggs", "+ tea"])
+    console.page.keyboard.press("Escape")
+    console.press("Restore")
+    console.sees("eggs", console.card("Preview"))
+
+    console.follow(versioned)
+    console.press("Look back")
+    local = datetime.datetime.fromtimestamp(moment, datetime.timezone(datetime.timedelta(hours=5.5)))
+    console.answer("Show", {"Time": local.strftime("%Y-%m-%dT%H:%M:%S").removesuffix(":00")})
+    expect(console.page.locator("tbody a")).to_have_text(["list.txt"])
+    console.press("Rewind to this")
+    console.sees("list.txt.locked", console.row("Removed"))
+    console.inspect("rewind")
+    console.answer("Rewind")
+    assert contents(s3, versioned) == {"list.txt": b"milk\neggs\nbread\n"}
+    console.press("Close")
+    console.page.get_by_label("Select list.txt").check()
+    console.press("Delete")
+    console.answer("Delete", {"Delete all versions, for good": True})
+    assert [version["Key"] for version in s3.list_object_versions(Bucket=versioned)["Versions"]] == ["list.txt.locked"]
+
+
+def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="public/a", Body="open")
+    s3.create_multipart_upload(Bucket=bucket, Key="left over")
+    console.sign_in(node, page=f"settings?bucket={bucket}")
+    for title, add, fields, document in (
+        ("Versioning", None, {"State": "Enabled"}, "<Status>Enabled</Status>"),
+        ("Tags", "Add tag", {"Key": "team"}, "<Key>team</Key>"),
+        ("CORS", "Add rule", {"Origins": "https://a.example"}, "<AllowedMethod>HEAD</AllowedMethod>"),
+        ("Notifications", "Add rule", {"Keys end with": ".jpg"}, "<Value>.jpg</Value>"),
+    ):
+        if add:
+            console.press(add, console.card(title))
+        console.fill(console.card(title), fields)
+        console.press("Save", console.card(title))
+        # The form is then made of what is stored.
+        console.sees(f"{title} saved")
+        console.sees(document, console.card(title))
+    assert s3.get_bucket_cors(Bucket=bucket)["CORSRules"][0]["AllowedOrigins"] == ["https://a.example"]
+    console.press("Allow something")
+    console.answer("Add", {"Who": "Everybody, also without a key", "May": "List and read", "Keys that begin with": "public/"})
+    console.press("Check what it allows")
+    console.sees("denied", console.row("Read it"))
+    console.fill(console.dialog, {"Object": "public/a"})
+    console.press("Check")
+    for question, verdict in (("Read it", "allowed"), ("List its folder", "allowed"), ("Write it", "denied")):
+        console.sees(verdict, console.row(question))
+    console.press("Close")
+    console.press("Save", console.card("Policy"))
+    console.sees("This bucket is public")
+    assert requests.get(f"{node.s3_url}/{bucket}/public/a").text == "open"
+    console.inspect("settings")
+    console.press("Discard")
+    console.answer("Discard")
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+
+
+def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="dana/hers")
+    console.sign_in(node, page="policies")
+    console.press("Create policy")
+    console.press("Allow something")
+    console.answer("Add", {"Bucket": bucket, "May": "List and read", "Keys that begin with": "dana/"})
+    console.answer("Create", {"Name": "folder"})
+    console.press("Save")
+    console.sees("Policy saved")
+    console.inspect("policy")
+    console.follow("Groups")
+    console.press("Create group")
+    console.answer("Create", {"Name": "team", "Policy": "folder"})
+    console.sees("Group team")
+    console.follow("Users")
+    console.press("Create user")
+    console.answer("Create", {"Name": "dana"})
+    console.press("Add")
+    console.answer("Add", {"Group": "team"})
+    console.press("Create key")
+    console.answer("Create", {"Description": "laptop", "Expires": "2099-01-01T00:00"})
+    keys = [console.dialog.get_by_label(name).input_value() for name in ("Access key", "Secret key")]
+    console.press("Close")
+    console.inspect("user")
+    console.follow("What may a key do?")
+    console.fill(console.page, {"Access key": keys[0]})
+    console.press("Look up")
+    console.fill(console.card("What dana may do"), {"Object": "dana/hers", "Bucket": bucket})
+    console.sees("policy/folder allows", console.row("Read it"))
+
+    dana = Console(browser)
+    dana.sign_in(cluster.nodes[2], keys)
+    dana.fill(dana.page, {"Bucket and folder": f"{bucket}/dana"})
+    dana.press("Open")
+    dana.sees("hers")
+    console.follow("dana")
+    console.press("Switch off")
+    console.sees("switched off")
+    cluster.wait_until_equal()
+    dana.follow("hers")
+    dana.sees("Secret key")
+    dana.context.close()
+    console.press("Delete user")
+    console.answer("Delete user")
+    console.sees("Create user")
+    assert make_client(node, service="iam").list_users()["Users"] == []
+    console.follow("Operations", "Audit trail")
+    console.sees("UserName=dana", console.row("DeleteUser"))
+    console.inspect("audit")
+
+
+def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path):
+    console.sign_in(node, page="snapshots")
+    for title in ("Create", "Restore"):
+        console.fill(console.card(title), {"File": tmp_path / "a.snap"})
+    console.press("Create snapshot")
+    console.sees("Written:")
+    s3.put_object(Bucket=bucket, Key="later")
+    console.press("Restore")
+    console.answer("Restore", {"Type “restore”": "restore"})
+    console.sees("Restored:")
+    console.inspect("snapshots")
+    assert contents(s3, bucket) == {}
+
+
+def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, tmp_path):
+    cluster = own_cluster().start()
+    leader = cluster.wait_for_leader()
+    node, doomed = (each for each in cluster.nodes if each is not leader)
+    s3 = make_client(node)
+    s3.create_bucket(Bucket="films")
+    console.sign_in(node, page="members")
+    console.press("Make leader", console.row(f"Node {doomed.number}"))
+    console.sees(f"Node {doomed.number} leads")
+    console.inspect("members")
+    console.follow("Overview")
+    # A picture needs something to show.
+    for second in range(90 if SCREENSHOTS else 0):
+        put_many(node.s3_port, "films", ["load"] * (300 + 30 * (second % 35)))
+        time.sleep(1)
+    expect(console.page.locator(".chart")).to_have_count(4)
+    console.inspect("overview")
+
+    film = os.urandom(17 << 20)
+    (tmp_path / "film").write_bytes(film)
+    parts = []
+    console.page.on("request", lambda request: parts.extend(urllib.parse.parse_qs(request.url).get("partNumber", [])))
+    console.follow("Buckets", "films")
+    # The second part hangs.
+    console.page.route(lambda url: "partNumber=2" in url, lambda route: None)
+    with console.page.expect_request(lambda request: "partNumber=2" in request.url):
+        console.page.locator("input[multiple]").set_input_files(tmp_path / "film")
+    console.press("Pause")
+    console.page.unroute_all()
+    doomed.kill()
+    console.press("Resume")
+    console.sees("1 of 1 file uploaded")
+    assert contents(s3, "films")["film"] == film and parts.count("1") == 1
+    console.press("Close")
+
+    console.follow("Overview")
+    console.sees(f"Node {doomed.number} does not answer")
+    console.inspect("trouble")
+    for number, opener, verb in ((4, f"Replace node {doomed.number}", "Replace"), (5, "Add node", "Add")):
+        new = cluster.newcomer(number).start()
+        console.press(opener)
+        console.answer(verb, {"Id of the new node": number, "Its address for peers": f"127.0.0.1:{new.peer_port}"})
+        if number == 4:
+            console.sees("All is well")
+            console.follow("Operations")
+    console.press("Remove", console.row("Node 5"))
+    console.answer("Remove")
+    expect(console.page.locator("tbody td:first-child")).to_have_text([f"Node {number}" for number in sorted([leader.number, node.number, 4])])
+
+    # Without a quorum the root user still gets in, and is told.
+    leader.kill()
+    cluster.node(4).kill()
+    console.page.evaluate("localStorage.clear()")
+    console.page.goto("about:blank")
+    console.sign_in(node)
+    console.sees("The cluster has no leader")
+    node.kill()
+    console.sees("This node does not answer")

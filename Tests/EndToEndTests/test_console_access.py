@@ -1,0 +1,96 @@
+"""Whom the console lets do what, whatever its pages offer."""
+
+import json
+
+import pytest
+import requests
+
+from support.clients import make_client
+from support.server import ROOT, USERS
+
+
+def sign_in(server, keys=USERS["root"]):
+    return requests.post(f"{server.console_url}api/sign-in", json={"access_key": keys[0], "secret_key": keys[1]})
+
+
+def session(server, keys=USERS["root"]):
+    headers = {"X-Console-Session": sign_in(server, keys).json()["ticket"]}
+    return lambda path, method="GET", **options: requests.request(method, f"{server.console_url}api/{path}", headers=headers, **options)
+
+
+def user(server, name, actions, account="root"):
+    iam = make_client(server, account, "iam")
+    iam.create_user(UserName=name)
+    iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": {"Effect": "Allow", **actions, "Resource": "*"}}))
+    key = iam.create_access_key(UserName=name)["AccessKey"]
+    return key["AccessKeyId"], key["SecretAccessKey"]
+
+
+def test_every_page_is_in_the_program_and_guarded(server):
+    for file in (ROOT / "Sources/CConsolePages/pages").iterdir():
+        reply = requests.get(server.console_url + file.name)
+        assert reply.content == file.read_bytes(), f"{file.name} is not in console_pages.c"
+        assert {"script-src 'self'", "frame-ancestors 'none'"} < set(reply.headers["Content-Security-Policy"].split("; "))
+        assert requests.get(reply.url, headers={"If-None-Match": reply.headers["ETag"]}).status_code == 304
+    assert requests.get(f"{server.admin_url}/console").url == server.console_url
+    assert requests.get(server.console_url, headers={"Host": "stranger.example"}).status_code == 421
+
+
+@pytest.mark.parametrize("request_line", [
+    "GET api/session", "GET api/s3?/", "POST api/iam", "POST api/share", "GET api/content?/a/b", "GET content?AAAA", "GET api/overview",
+    "GET api/audit", "GET api/admin?/metadata/snapshots"])
+def test_nothing_is_answered_without_a_session(server, request_line):
+    method, path = request_line.split()
+    assert requests.request(method, server.console_url + path).status_code == 401
+
+
+def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
+    server = own_server.start()
+    for keys, statuses in (
+        (USERS["root"], [200, 200, 400, 200]),
+        (user(server, "operator", {"Action": "rustfs:*"}), [200, 200, 400, 403]),
+        (user(server, "watcher", {"Action": "rustfs:ViewCluster"}), [200, 403, 403, 403]),
+        (user(server, "writer", {"Action": ["s3:*", "iam:*"]}), [403, 403, 403, 200]),
+        (USERS["alice"], [403, 403, 403, 200]),
+        (user(server, "tenant", {"Action": "*"}, "alice"), [403, 403, 403, 200]),
+    ):
+        ask = session(server, keys)
+        replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={}), ask("s3?/")]
+        assert [reply.status_code for reply in replies] == statuses, keys
+        assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
+
+
+@pytest.mark.parametrize("kind", ["text/html", "text/javascript", "text/css", "image/png, text/html", "image/svg+xml"])
+def test_the_url_of_an_object_gives_nothing_that_runs(server, s3, bucket, kind):
+    s3.put_object(Bucket=bucket, Key="a", Body="alert(1)", ContentType=kind, ContentDisposition="inline", CacheControl="public")
+    url = session(server)(f"content?/{bucket}/a").json()["url"]
+    reply = requests.get(server.console_url + url)
+    assert reply.text == "alert(1)" and reply.headers["Content-Type"] in ("application/octet-stream", "image/svg+xml")
+    assert reply.headers["Content-Security-Policy"].startswith("sandbox;")
+    assert [reply.headers[name] for name in ("Content-Disposition", "X-Content-Type-Options", "Cache-Control")] == ["attachment", "nosniff", "no-store"]
+    assert requests.delete(server.console_url + url).status_code == 404
+    assert requests.get(f"{server.console_url}api/session", headers={"X-Console-Session": url.split("?")[1]}).status_code == 401
+
+
+def test_a_session_outlives_a_restart_but_not_its_secret(own_server):
+    own_server.environment = {"RUSTFS_ACCESS_KEY": "operator", "RUSTFS_SECRET_KEY": "the-first-secret"}
+    ask = session(own_server.start(), ("operator", "the-first-secret"))
+    for own_server.environment["RUSTFS_SECRET_KEY"], status in (("the-first-secret", 200), ("the-second-secret", 401)):
+        own_server.restart()
+        assert ask("session").status_code == status
+
+
+def test_an_address_of_its_own_has_the_console_alone_and_refuses_public_keys(own_server):
+    own_server.arguments = ["--console-address", "0.0.0.0:0"]
+    own_server.start()
+    own_server.console_url = own_server.console_url.replace("0.0.0.0", "127.0.0.1")
+    assert requests.get(f"{own_server.admin_url}/console/").status_code == 404
+    assert requests.get(own_server.console_url.replace("console/", "metrics")).url == own_server.console_url
+    assert sign_in(own_server).json()["code"] == "PublicCredentials"
+    assert sign_in(own_server, USERS["alice"]).ok
+
+
+def test_it_can_be_switched_off(own_server):
+    own_server.environment = {"RUSTFS_CONSOLE_ENABLED": "false"}
+    assert own_server.start().console_url is None and requests.get(f"{own_server.admin_url}/console/").status_code == 404
