@@ -1,7 +1,7 @@
 # One node of a cluster of three machines. The file is the same on all of them, but for node_id.
 # Every key is described in docs/configuration.md. What is not here has a default that fits most clusters.
 #
-# Secrets are in files of their own, which only the server's user may read (chown root:rustfs-metadata, chmod 640):
+# Secrets are in files of their own, which only the server's user may read (chown root:rustfs, chmod 640):
 #   openssl rand -hex 32 >cluster-secret     # the same on all nodes; so are the next two
 #   openssl rand -hex 32 >admin-token
 #   openssl rand -hex 20 >s3-secret-key

@@ -1,0 +1,107 @@
+"""The package and the image, unpacked. Needs no container engine and no systemd."""
+
+import hashlib
+import json
+import re
+import subprocess
+import tarfile
+
+import pytest
+import yaml
+from machines import DEB, IMAGE, KEYS, PACKAGES, PATIENCE_SECONDS, PUBLIC_KEYS, VERSION, Machine, host, isolated, wait_until
+
+
+@pytest.fixture(scope="module")
+def deb(scratch):
+    host("dpkg-deb", "--extract", DEB, scratch / "deb")
+    return scratch / "deb"
+
+
+@pytest.fixture(scope="module")
+def image(scratch):
+    """A machine, a container on it as the image describes it, and that description."""
+    root = scratch / "image"
+    root.mkdir()
+    root.chmod(0o755)
+    with tarfile.open(IMAGE) as archive:
+        def blob(descriptor):
+            content = archive.extractfile("blobs/" + descriptor["digest"].replace(":", "/")).read()
+            assert (descriptor["digest"], descriptor["size"]) == ("sha256:" + hashlib.sha256(content).hexdigest(), len(content))
+            return content
+
+        manifest = json.loads(blob(json.load(archive.extractfile("index.json"))["manifests"][0]))
+        config = json.loads(blob(manifest["config"]))["config"]
+        subprocess.run(["tar", "-xzC", root], input=blob(manifest["layers"][0]), check=True)
+    with isolated() as machine:
+        machine("sh", "-ec", """mount --bind $0 $0; mount --bind $0/data $0/data; mount -o remount,bind,ro $0
+                                mount --bind /dev $0/dev; mount --bind /proc $0/proc""", root)
+
+        def container(variables):
+            return Machine(*machine.prefix, "env", "-i", *config["Env"], *map("=".join, variables.items()),
+                           "/usr/sbin/chroot", "--userspec", config["User"], root)
+
+        yield machine, container, config
+
+
+def test_all_files_have_the_version_of_the_program(deb):
+    assert host(deb / "usr/bin/rustfs-metadata", "--version") == VERSION
+    assert host("dpkg-deb", "--field", DEB, "Version") == VERSION.replace("-", "~")
+    (name,) = json.loads(host("tar", "-xOf", IMAGE, "manifest.json"))[0]["RepoTags"]
+    assert name.endswith(":" + VERSION)
+    for file in "compose.yaml", "kubernetes.yaml":
+        assert f"image: {name}\n" in (PACKAGES / file).read_text()
+
+
+@pytest.mark.parametrize("name", ["rustfs-metadata", "rustfs-admin"])
+def test_the_man_page_and_the_completions_know_what_the_help_knows(deb, name):
+    page = re.sub(".\b", "", host("mandoc", "-Werror", "-Tascii", deb / f"usr/share/man/man1/{name}.1.gz"))
+    completions = [(deb / "usr/share" / path).read_text() for path in (
+        f"bash-completion/completions/{name}", f"zsh/vendor-completions/_{name}", f"fish/vendor_completions.d/{name}.fish")]
+    commands = [[]]
+    for command in commands:
+        own, _, below = host(deb / "usr/bin" / name, *command, "--help").partition("SUBCOMMANDS:")
+        commands += [command + [word] for word in re.findall(r"(?m)^  ([a-z][\w-]*)", below)]
+        assert " ".join([name, *command]) in page
+        for option in re.findall(r"(?m)^  --([\w-]+)", own):
+            assert "--" + option in page and all(option in text for text in completions)
+    assert len(commands) > 4
+
+
+def test_the_server_accepts_every_configuration_that_is_shipped(deb, scratch):
+    secret = "0123456789abcdef" * 4
+    (scratch / "admin-token").write_text(secret)
+    pods = next(yaml.safe_load_all((PACKAGES / "kubernetes.yaml").read_text()))["data"].values()
+    for text, *variables in [
+        [(deb / "etc/rustfs-metadata/server.yaml").read_text().replace("/etc/rustfs-metadata", str(scratch))],
+        [(PACKAGES / "compose-node.yaml").read_text(), "RUSTFS_NODE_ID=1", f"RUSTFS_CLUSTER_SECRET={secret}"],
+        *([pod, f"RUSTFS_CLUSTER_SECRET={secret}"] for pod in pods),
+    ]:
+        (scratch / "server.yaml").write_text(text)
+        host("env", "-i", *variables, deb / "usr/bin/rustfs-metadata", "--config", scratch / "server.yaml", "--check-config")
+
+
+@pytest.mark.parametrize("arguments", [[], ["serve"], ["--log-level", "critical"]])
+@pytest.mark.parametrize("keys", [{}, PUBLIC_KEYS, {"RUSTFS_ACCESS_KEY": "only-this"}])
+def test_the_image_does_not_start_with_public_keys(image, keys, arguments):
+    _, container, config = image
+    result = host.attempt("timeout", str(PATIENCE_SECONDS), *container(keys).prefix, *config["Entrypoint"], *arguments)
+    assert result.returncode == 78 and "RUSTFS_SECRET_KEY" in result.stderr
+
+
+def test_the_image_serves_read_only_and_not_as_root(image):
+    machine, container, config = image
+    inside, health = container(KEYS), config["Healthcheck"]["Test"][1:]
+    assert inside("id", "-un") == "rustfs"
+    assert container({})(*config["Entrypoint"], "--version") == VERSION
+    assert inside(*config["Entrypoint"], "rustfs-admin", "--version") == VERSION
+    assert inside.attempt(*health).returncode == 1
+    with subprocess.Popen(inside.prefix + config["Entrypoint"], stdout=subprocess.PIPE, text=True) as server:
+        try:
+            wait_until(lambda: inside.succeeds(*health))
+            assert "ready\n" in server.stdout
+            assert machine.s3("first", put="") == machine.s3("first/hour", put="kept") == ""
+            assert machine.s3("first/hour", address="127.0.0.2:9000") == "kept"
+        finally:
+            server.terminate()
+            server.communicate(timeout=PATIENCE_SECONDS)
+    assert server.returncode == 0

@@ -1,0 +1,96 @@
+"""The life of the package in a fresh Debian 12, booted with systemd."""
+
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+from machines import DEB, PUBLIC_KEYS, Machine, host, wait_until
+
+NAME = "rustfs-metadata"
+ETC = "/etc/rustfs-metadata"
+READY = "http://127.0.0.1:9100/health/ready"
+
+
+@pytest.fixture
+def debian(scratch):
+    root = scratch / "debian"
+    host("debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,curl", "bookworm", root)
+    shutil.copy(DEB, root / "first.deb")
+    # The booted system has no network. It installs only what the package asks for.
+    host("chroot", root, "sh", "-ec", "apt-get update; apt-get install -y --download-only --no-install-recommends /first.deb")
+    host("dpkg-deb", "--raw-extract", DEB, scratch / "next")
+    host("sed", "-i", "s/^Version: .*/&+next/", scratch / "next/DEBIAN/control")
+    host("dpkg-deb", "-Znone", "--build", scratch / "next", root / "next.deb")
+    # Without systemd on this machine, nobody makes a unit for the container.
+    unit = [] if os.path.isdir("/run/systemd/system") else ["--keep-unit"]
+    with subprocess.Popen(["systemd-nspawn", "--boot", "--private-network", "--register=no", "--link-journal=no", *unit,
+                           "--directory", root], stdin=subprocess.DEVNULL) as nspawn:
+        try:
+            init = wait_until(lambda: host.attempt("pgrep", "-P", str(nspawn.pid), "-x", "systemd").stdout.strip())
+            machine = Machine("nsenter", "--all", f"--target={init}", "env", "-i", "PATH=/usr/sbin:/usr/bin")
+            wait_until(lambda: machine.succeeds("systemctl", "is-active", "multi-user.target"))
+            yield machine
+        finally:
+            nspawn.terminate()
+
+
+def test_install_upgrade_remove_and_purge(debian):
+    def apt(*arguments):
+        return debian("apt-get", "-y", "--no-install-recommends", *arguments)
+
+    def unit(name):
+        return debian("systemctl", "show", "--value", "-p", name, NAME)
+
+    def keys_when_ready():
+        wait_until(lambda: debian.answers(READY))
+        return dict(line.split("=") for line in debian("cat", f"{ETC}/credentials").splitlines())
+
+    # The first installation.
+    said = apt("install", "/first.deb")
+    keys = keys_when_ready()
+    seconds = time.monotonic() - int(unit("InactiveExitTimestampMonotonic")) / 1e6
+    print(f"ready {seconds:.2f} s after the start")
+    assert seconds < 10
+    assert f"{ETC}/credentials" in said and keys["RUSTFS_SECRET_KEY"] not in said
+    assert unit("UnitFileState") == "enabled"
+    assert debian("ps", "-o", "user=", unit("MainPID")) == "rustfs"
+    assert debian("sh", "-c", f"cd {ETC}; stat -c '%n %U:%G %a' *").splitlines() == [
+        "admin-token root:rustfs 640", "credentials root:root 600", "server.yaml root:rustfs 640"]
+    assert debian("dpkg", "--verify", NAME) == ""
+    assert debian.s3("first", put="", keys=keys) == debian.s3("first/hour", put="kept", keys=keys) == ""
+    assert "InvalidAccessKeyId" in debian.s3("first/hour", keys=PUBLIC_KEYS)
+    assert debian.attempt("rustfs-admin", "user", "list").returncode == 77
+    debian("rustfs-admin", "user", "list", "--token-file", f"{ETC}/admin-token")
+    before = unit("MainPID")
+    debian("systemctl", "reload", NAME)
+    assert debian.answers(READY) and unit("MainPID") == before
+
+    # An upgrade restarts the node, and keeps the rest.
+    debian("sed", "-i", "1i # mine", f"{ETC}/server.yaml")
+    apt("install", "/next.deb")
+    assert keys_when_ready() == keys and unit("MainPID") != before
+    assert debian.s3("first/hour", keys=keys) == "kept"
+    assert debian("head", "-1", f"{ETC}/server.yaml") == "# mine"
+
+    # A removal can be undone.
+    apt("remove", NAME)
+    assert not debian.succeeds("pgrep", "-u", "rustfs")
+    apt("install", "/next.deb")
+    assert keys_when_ready() == keys
+
+    # What the operator has turned off stays off.
+    for command, state in ("stop", "enabled"), ("disable", "disabled"):
+        debian("systemctl", command, NAME)
+        apt("install", "--reinstall", "/next.deb")
+        assert (unit("ActiveState"), unit("UnitFileState")) == ("inactive", state)
+
+    # A purge leaves the objects and nothing else, and new keys own them.
+    debian("systemctl", "enable", "--now", NAME)
+    assert "are kept" in apt("purge", NAME)
+    assert not debian.succeeds("pgrep", "-u", "rustfs")
+    assert debian("find", "/etc", "/usr", "/var/lib", "-name", "*rustfs*", "-prune") == "/var/lib/rustfs-metadata"
+    apt("install", "/first.deb")
+    new_keys = keys_when_ready()
+    assert new_keys != keys and debian.s3("first/hour", keys=new_keys) == "kept"

@@ -1,0 +1,19 @@
+# All keys: /usr/share/doc/rustfs-metadata/docs/configuration.md. Examples: /usr/share/doc/rustfs-metadata/ops/examples.
+# The keys of the root account are in /etc/rustfs-metadata/credentials.
+# After a change: systemctl restart rustfs-metadata
+data_dir: /var/lib/rustfs-metadata
+
+s3:
+  # "0.0.0.0:9000" lets other machines in. Set tls then.
+  address: "127.0.0.1:9000"
+
+# tls:
+#   certificate_file: /etc/rustfs-metadata/server.crt
+#   private_key_file: /etc/rustfs-metadata/server.key
+
+admin:
+  address: "127.0.0.1:9100"
+  token_file: /etc/rustfs-metadata/admin-token
+
+grpc:
+  address: "127.0.0.1:9200"
