@@ -1,3 +1,4 @@
+import AdminDocuments
 import ArgumentParser
 import Foundation
 
@@ -14,7 +15,7 @@ struct RustFSAdmin: AsyncParsableCommand {
 
             docs/operations/admin.md shows how each command is used.
             """,
-        version: "0.1.0",
+        version: Version.current,
         subcommands: [
             MetadataCommands.self, BucketCommands.self, UserCommands.self, GroupCommands.self, KeyCommands.self,
             PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self,

@@ -1,5 +1,6 @@
 import AdminAPI
 import Backup
+import AdminDocuments
 import Configuration
 import HTTPServer
 import KeyValueStore

@@ -1,3 +1,4 @@
+import AdminDocuments
 import ArgumentParser
 
 /// The program: its subcommands, of which `serve` needs no name.
@@ -10,11 +11,6 @@ struct RustFSMetadata: AsyncParsableCommand {
         subcommands: [Serve.self, Snapshot.self, Restore.self],
         defaultSubcommand: Serve.self
     )
-}
-
-/// The version of this build.
-enum Version {
-    static let current = "0.1.0"
 }
 
 /// Exit codes after sysexits.h; `docs/configuration.md` lists them. Usage errors (64) are swift-argument-parser's own.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AdminDocuments
 import Configuration
 import Foundation
 import Logging

@@ -1,5 +1,6 @@
 import Addresses
 import AdminAPI
+import AdminDocuments
 import Configuration
 import Foundation
 import GRPCServer
