@@ -551,6 +551,7 @@ components:
               lag_ms: { type: integer, minimum: 0 }
               bodies_missing: { type: integer, minimum: 0 }
               bodies_missing_bytes: { type: integer, minimum: 0 }
+              disk_free_bytes: { type: integer, minimum: 0 }
         operation:
           type: object
           description: The operation on the members that is under way; only the leader knows of it.

@@ -11,10 +11,11 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var lagMs: UInt64?
         package var bodiesMissing: UInt64?
         package var bodiesMissingBytes: UInt64?
+        package var diskFreeBytes: UInt64?
 
         package init(
             id: UInt64, address: String, role: String, status: String, appliedIndex: UInt64?, lagEntries: UInt64?,
-            lagMs: UInt64?, bodiesMissing: UInt64?, bodiesMissingBytes: UInt64?
+            lagMs: UInt64?, bodiesMissing: UInt64?, bodiesMissingBytes: UInt64?, diskFreeBytes: UInt64? = nil
         ) {
             self.id = id
             self.address = address
@@ -25,6 +26,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
             self.lagMs = lagMs
             self.bodiesMissing = bodiesMissing
             self.bodiesMissingBytes = bodiesMissingBytes
+            self.diskFreeBytes = diskFreeBytes
         }
 
         /// It has a vote in the elections of the cluster.

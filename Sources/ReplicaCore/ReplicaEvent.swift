@@ -41,6 +41,8 @@ package enum ReplicaEvent: Sendable {
 
     /// What this node lacks of the bodies is another number.
     case bodies(BodyReport)
+    /// Bytes that the disk of the store has left.
+    case freeSpace(UInt64)
 
     // Snapshots.
     case snapshotTaken(SnapshotDescription)

@@ -66,8 +66,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let changeFeed = ClusterVersion(6)
     /// Objects can be renamed (`RenameObject`), and versions share bodies.
     package static let renaming = ClusterVersion(7)
+    /// Members tell each other how much space their disks have left.
+    package static let freeSpace = ClusterVersion(8)
     /// What this build knows.
-    package static let newest = ClusterVersion.renaming
+    package static let newest = ClusterVersion.freeSpace
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 

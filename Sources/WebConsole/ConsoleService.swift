@@ -99,7 +99,8 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
         case (.GET, "api/overview"):
             try await authorize(.viewCluster, request)
             let overview = Overview(
-                node: await admin.nodeState(), disk: await settings.disk(), time: now,
+                node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
+                reservedBytes: settings.reservedByteCount, time: now,
                 history: history.points(after: Int(query) ?? 0))
             return .respond(HTTPResponse(json: overview))
         case (.GET, "api/audit"):
@@ -165,7 +166,8 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
 
 private struct Overview: Encodable {
     var node: NodeStateDocument
-    var disk: ConsoleSettings.Disk?
+    var diskFreeBytes: UInt64?
+    var reservedBytes: Int
     var time: Int
     var history: [RequestHistory.Point]
 }

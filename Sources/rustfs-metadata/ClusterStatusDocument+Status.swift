@@ -16,7 +16,8 @@ extension ClusterStatusDocument {
                     id: peer.id, address: peer.address, role: peer.role.rawValue, status: peer.status.rawValue,
                     appliedIndex: peer.appliedIndex, lagEntries: peer.lagEntries, lagMs: peer.lagMilliseconds,
                     bodiesMissing: peer.bodies?.missingCount,
-                    bodiesMissingBytes: peer.bodies.flatMap { $0.missingCount == nil ? nil : $0.missingByteCount })
+                    bodiesMissingBytes: peer.bodies.flatMap { $0.missingCount == nil ? nil : $0.missingByteCount },
+                    diskFreeBytes: peer.freeByteCount)
             },
             operation: status.operation.map { operation in
                 Operation(

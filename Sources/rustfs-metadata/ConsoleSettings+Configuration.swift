@@ -1,6 +1,6 @@
 import Addresses
 import Configuration
-import Foundation
+import FileSystem
 import Logging
 import NIOPosix
 import Notifications
@@ -13,7 +13,12 @@ extension ConsoleSettings {
         let console = configuration.console
         self.init(
             s3URL: { console.s3URL ?? "\(configuration.tls == nil ? "http" : "https")://{host}:\(s3Port())" },
-            disk: { try? await NIOThreadPool.singleton.runIfActive { Disk(at: configuration.dataDirectory) } })
+            freeByteCount: {
+                try? await NIOThreadPool.singleton.runIfActive {
+                    try POSIXFileSystem().availableByteCount(at: configuration.metadata.local.kvPath)
+                }
+            })
+        reservedByteCount = configuration.storage.reservedBytes
         sharesAddress = console.address == nil
         if !(console.address ?? configuration.admin.address).isLoopback {
             barredKeys = Set(
@@ -28,16 +33,5 @@ extension ConsoleSettings {
                 logger: logger)
             openID = (client, signIn.roles)
         }
-    }
-}
-
-extension ConsoleSettings.Disk {
-    /// Blocks.
-    fileprivate init?(at path: String) {
-        var status = statvfs()
-        guard unsafe statvfs(path, &status) == 0 else { return nil }
-        // As `df` counts: what is reserved for root is left out.
-        let total = status.f_blocks &- status.f_bfree &+ status.f_bavail
-        self.init(totalBytes: UInt64(total &* status.f_frsize), availableBytes: UInt64(status.f_bavail &* status.f_frsize))
     }
 }

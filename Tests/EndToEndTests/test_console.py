@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import shutil
 import time
 import urllib.parse
 
@@ -17,6 +18,7 @@ from support.cluster import Cluster, wait_until
 from support.console import SCREENSHOTS, Console, chromium
 from support.provider import CLIENT_SECRET, Provider
 from support.receiver import Receiver
+from support.server import write_configuration
 
 
 @pytest.fixture(scope="module")
@@ -319,6 +321,16 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     console.inspect("audit")
 
 
+def test_a_single_node_tells_of_its_full_disk(console, own_server):
+    if shutil.disk_usage(own_server.configuration).free > 1 << 40:
+        pytest.skip("no reserve is large enough for this disk")
+    write_configuration(own_server.configuration, f"storage:\n  reserved_bytes: {1 << 40}\n")
+    console.sign_in(own_server.start())
+    console.sees("The disk of this node is full")
+    console.follow("Operations")
+    console.sees("This node is alone")
+
+
 def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path):
     console.sign_in(node, page="snapshots")
     for title in ("Create", "Restore"):
@@ -349,6 +361,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
         put_many(node.s3_port, "films", ["load"] * (300 + 30 * (second % 35)))
         time.sleep(1)
     expect(console.page.locator(".chart")).to_have_count(4)
+    expect(console.page.locator(".node")).to_contain_text(["B free"] * 3)
     console.inspect("overview")
 
     film = os.urandom(17 << 20)

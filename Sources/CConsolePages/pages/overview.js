@@ -38,7 +38,7 @@ function allIsWell(status) {
   return note("good", `All is well. ${spare ? `The cluster goes on if ${counted(spare, "node fails", "nodes fail")}.` : "With three nodes, one may fail."}`);
 }
 
-function* problems({node: {cluster: status, not_ready}, disk, time: now}, history) {
+function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, time: now}, history) {
   const guide = page => h("small", `More in docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
@@ -62,23 +62,26 @@ function* problems({node: {cluster: status, not_ready}, disk, time: now}, histor
     const {damaged_blocks, repaired_blocks} = status.bodies;
     yield note("warning", "The disk of this node damages data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Change the disk.`), guide("lose-a-disk"));
   }
-  if (disk?.available_bytes < disk?.total_bytes / 10) {
-    yield note("warning", "The disk of this node is more than 90 % full", h("p", "Delete objects or old versions, or give it more space."), guide("full-disk"));
+  for (const {id, disk_free_bytes: free} of status?.nodes ?? [{disk_free_bytes}]) {
+    // Large objects are refused below twice the reserve.
+    if (!(free < 4 * reserved_bytes)) continue;
+    const [tone, how] = free < 2 * reserved_bytes ? ["bad", "full"] : ["warning", "almost full"];
+    yield note(tone, `The disk of ${id ? `node ${id}` : "this node"} is ${how}`, h("p", "Delete objects or old versions, or give it more space."), guide("full-disk"));
   }
   if (history.some(point => point.failed && point.time > now - 60)) {
     yield note("warning", "Requests have failed in the last minute", h("p", "The log of this node has their codes."), readLog());
   }
 }
 
-function nodes({node: {cluster: status, not_ready}, disk}) {
-  const space = disk && ["Disk", `${bytes(disk.available_bytes)} of ${bytes(disk.total_bytes)} free`];
+function nodes({node: {cluster: status, not_ready}, disk_free_bytes}) {
+  const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
   const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
-  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : "healthy", [space]));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
     node.applied_index !== undefined && ["Applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
     node.bodies_missing !== undefined && ["Bodies", node.bodies_missing ? `${number(node.bodies_missing)} on their way (${bytes(node.bodies_missing_bytes)})` : "all there"],
-    node.id === status.node_id && space,
+    space(node.disk_free_bytes),
   ]);
   return [true, false].map(leads => status.nodes.filter(node => (node.id === status.leader_id) === leads))
     .filter(tier => tier.length).map(tier => h("div.tier", tier.map(member)));

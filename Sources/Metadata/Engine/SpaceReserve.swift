@@ -8,7 +8,7 @@ package import NIOPosix
 package struct SpaceReserve: Sendable {
     private let reservedByteCount: UInt64
     /// `nil`: it cannot be told, and nothing is refused.
-    private let availableByteCount: @Sendable () -> UInt64?
+    package let availableByteCount: @Sendable () -> UInt64?
 
     package init(reservedByteCount: UInt64, availableByteCount: @escaping @Sendable () -> UInt64?) {
         self.reservedByteCount = reservedByteCount

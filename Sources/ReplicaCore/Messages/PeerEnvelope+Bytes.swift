@@ -66,6 +66,7 @@ extension PeerMessage {
         case bootstrap = 48
         case status = 49
         case refusal = 50
+        case freeSpace = 51
         case command = 64
         case commandAnswer = 65
         case digestRequest = 66
@@ -86,7 +87,7 @@ extension PeerMessage {
         case .forward(let forward): forward.commands.reduce(64) { $0 + $1.payload.count + 5 }
         case .snapshotChunk(let chunk): chunk.bytes.count + 64
         case .raft, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap,
-            .status, .refusal, .command, .digestRequest, .digestAnswer:
+            .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
         case .commandAnswer: CommandAnswer.textByteCountMax
         }

@@ -33,6 +33,7 @@ extension BytesReader {
                 NodeStatus(
                     version: ClusterVersion(try readUInt32()), applied: try readIndex("applied"),
                     isEmpty: try readBool("is empty"), bodies: try readBodyReport()))
+        case .freeSpace: return .freeSpace(try readUInt64())
         case .refusal: return .refusal(try readCode("refusal"))
         case .command: return .command(try readCommandRequest())
         case .commandAnswer: return .commandAnswer(try readCommandAnswer())
@@ -95,7 +96,7 @@ extension BytesReader {
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk,
-            .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer:
+            .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
             preconditionFailure("a kind that is not of the core")
         }
     }

@@ -40,6 +40,9 @@ extension [UInt8] {
             appendLittleEndian(status.bodies.missingCount ?? .max)
             appendLittleEndian(status.bodies.missingByteCount)
             appendLittleEndian(status.bodies.index.rawValue)
+        case .freeSpace(let byteCount):
+            append(.freeSpace)
+            appendLittleEndian(byteCount)
         case .refusal(let refusal):
             append(.refusal)
             append(refusal.rawValue)

@@ -47,6 +47,8 @@ package enum PeerMessage: Hashable, Sendable {
     case commandAnswer(CommandAnswer)
     case digestRequest(DigestRequest)
     case digestAnswer(DigestAnswer)
+    /// Bytes that the sender's disk has left, for operators.
+    case freeSpace(UInt64)
 
     /// On which connection it travels: bulk must not delay heartbeats.
     package enum Lane: UInt8, Hashable, Sendable, CaseIterable {
@@ -60,7 +62,7 @@ package enum PeerMessage: Hashable, Sendable {
         case .forward: .log
         case .snapshotChunk: .snapshot
         case .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status,
-            .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer:
+            .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
             .control
         }
     }

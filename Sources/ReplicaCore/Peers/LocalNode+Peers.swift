@@ -67,6 +67,9 @@ extension LocalNode {
             for other in bootstrap.others { send(.bootstrap(bootstrap.report), to: other) }
         case .member:
             for receiver in statusReceivers { send(.status(status), to: receiver) }
+            if let freeByteCount, version >= .freeSpace {
+                for member in core.configuration.members where member != id { send(.freeSpace(freeByteCount), to: member) }
+            }
         case .waiting:
             // A node that was alone adds those of its configuration, once it hears of them.
             for other in configured where other.node != id { send(.status(status), to: other.node) }
@@ -134,6 +137,9 @@ extension LocalNode {
 
     /// What the node says that it has applied, when it said so last; of this node, what it has.
     package func appliedIndex(of peer: NodeID) -> LogIndex? { peer == id ? applied : peers[peer]?.status?.applied }
+
+    /// On the node's disk, as it said last. Nil: it has not said.
+    package func freeByteCount(of peer: NodeID) -> UInt64? { peer == id ? freeByteCount : peers[peer]?.freeByteCount }
 
     /// What the node lacks of the bodies, as it said last; of this node, as it is. Nil: it has not said.
     package func bodyReport(of peer: NodeID) -> BodyReport? { peer == id ? bodies : peers[peer]?.status?.bodies }

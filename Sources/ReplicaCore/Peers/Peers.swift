@@ -10,6 +10,7 @@ struct Peers: Sendable {
         let node: NodeID
         var incarnation: Incarnation
         var status: NodeStatus?
+        var freeByteCount: UInt64?
         /// Entries that it lacked of what was committed here when it told its status.
         var behind: UInt64 = 0
         /// When its newest message came; nil: none has.
@@ -70,6 +71,11 @@ struct Peers: Sendable {
         guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
         peers[place].status = status
         peers[place].behind = commit.rawValue - min(commit.rawValue, status.applied.rawValue)
+    }
+
+    mutating func took(freeByteCount: UInt64, from node: NodeID) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].freeByteCount = freeByteCount
     }
 
     /// The peer's process is gone, as far as can be told.

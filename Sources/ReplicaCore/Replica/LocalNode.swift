@@ -37,6 +37,8 @@ package struct LocalNode: Sendable {
 
     /// What this node lacks of the bodies.
     package internal(set) var bodies: BodyReport
+    /// On the disk of the store; nil: not known.
+    var freeByteCount: UInt64?
     var peers = Peers()
     /// A node that is about to become a member.
     private(set) var newcomer: ConfiguredNode?

@@ -92,6 +92,7 @@ package struct Replica: Sendable {
         case .bodies(let report):
             local.take(report)
             membership.advance(&local)
+        case .freeSpace(let byteCount): local.freeByteCount = byteCount
         case .snapshotTaken(let description): snapshots.taken(description, &local)
         case .snapshotFailed(let detail): snapshots.failed(detail, &local)
         case .receptionOpened(let id, let chunkCount): snapshots.receptionOpened(id, chunkCount, &local)
@@ -143,6 +144,7 @@ package struct Replica: Sendable {
         case .status(let status):
             local.take(status, from: sender)
             membership.advance(&local)
+        case .freeSpace(let byteCount): local.peers.took(freeByteCount: byteCount, from: sender)
         case .refusal(let refusal): local.refused(refusal, by: sender)
         case .command(let request): commands.receive(request, from: sender, &local)
         case .commandAnswer(let answer): commands.receive(answer, from: sender, &local)
@@ -300,7 +302,8 @@ package struct Replica: Sendable {
         case .command(let token, _), .ask(let token, _, _):
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
-            .logFetched, .logFailed, .applied, .applyFailed, .bodies, .snapshotTaken, .snapshotFailed, .receptionOpened,
+            .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
+            .receptionOpened,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

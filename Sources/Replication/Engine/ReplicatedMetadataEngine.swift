@@ -126,7 +126,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
     /// Begins to talk to the peers. - Returns: the address where they reach this node.
     package func start() async throws -> SocketAddress {
         let address = try await node.start()
-        space.start(on: node.loop, threads: readThreads)
+        space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
         keeper.start(on: node.loop)
         return address
     }

@@ -9,17 +9,21 @@ final class SpaceWatch: Sendable {
 
     private let reserve: SpaceReserve
     private let refusals = Mutex<SpaceReserve.Refusals>(SpaceReserve.Refusals())
+    private let freeByteCount = Mutex<UInt64?>(nil)
     private let timer = Mutex<RepeatedTask?>(nil)
 
     init(_ reserve: SpaceReserve) { self.reserve = reserve }
 
-    func start(on loop: any EventLoop, threads: NIOThreadPool) {
+    /// - Parameter report: is given the free bytes of the last look, on the loop.
+    func start(on loop: any EventLoop, threads: NIOThreadPool, report: @escaping @Sendable (UInt64) -> Void) {
         let task = loop.scheduleRepeatedTask(
             initialDelay: .zero, delay: .milliseconds(Self.milliseconds)
         ) { [self] _ in
+            if let known = freeByteCount.withLock({ $0 }) { report(known) }
             threads.submit { [self] state in
                 guard case .active = state else { return }
-                let current = reserve.refusals
+                let (current, free) = (reserve.refusals, reserve.availableByteCount())
+                freeByteCount.withLock { $0 = free }
                 refusals.withLock { $0 = current }
             }
         }

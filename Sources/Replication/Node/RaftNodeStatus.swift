@@ -38,6 +38,8 @@ package struct RaftNodeStatus: Sendable {
         package var lagMilliseconds: UInt64?
         /// What it lacks of the bodies, as it said last. Nil: it has not said.
         package var bodies: BodyReport?
+        /// On its disk, as it said last.
+        package var freeByteCount: UInt64?
     }
 
     package var node: UInt64
@@ -187,6 +189,7 @@ extension RaftNode {
                 id: node.rawValue, address: address(of: node), role: role(of: node, core),
                 status: replica.local.status(of: node, at: now), appliedIndex: replica.local.appliedIndex(of: node)?.rawValue,
                 lagEntries: replica.local.entriesBehind(node), bodies: replica.local.bodyReport(of: node))
+            peer.freeByteCount = replica.local.freeByteCount(of: node)
             if node == identity.node {
                 peer.lagMilliseconds = lag.milliseconds(
                     behind: replica.local.applied.rawValue, last: core.commit.rawValue, at: now)

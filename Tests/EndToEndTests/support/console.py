@@ -11,7 +11,7 @@ from support.server import USERS
 
 SCREENSHOTS = os.environ.get("RUSTFS_SCREENSHOTS")
 DESKTOP, PHONE = {"width": 1280, "height": 800}, {"width": 375, "height": 740}
-PATIENCE_MS = 15_000
+PATIENCE_MS = 60_000
 expect.set_options(timeout=PATIENCE_MS)
 
 

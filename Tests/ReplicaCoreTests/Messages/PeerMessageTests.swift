@@ -68,7 +68,7 @@ struct PeerMessageTests {
                         Founder(NodeIdentity(NodeID(2), Incarnation(12)), start: 3),
                     ]))),
             .bootstrap(BootstrapReport(configurationFingerprint: 4, state: .member(genesis))),
-            .status(NodeStatus(version: ClusterVersion(2), applied: LogIndex(8), isEmpty: true)),
+            .status(NodeStatus(version: ClusterVersion(2), applied: LogIndex(8), isEmpty: true)), .freeSpace(1 << 40),
         ]
         + ForwardAnswer.Refusal.allCases.map {
             .forwardAnswer(ForwardAnswer(term: Term(3), start: 4, sequence: 5, result: .refused($0)))
