@@ -7,10 +7,12 @@ import time
 import urllib.request
 
 import pytest
+import yaml
 
 from support.cluster import ROOT, Cluster, free_ports, wait_until
 
 RULES = ROOT / "ops" / "prometheus" / "rules.yaml"
+DASHBOARD = ROOT / "ops" / "grafana" / "dashboard.json"
 BUCKET = "watched"
 
 
@@ -25,9 +27,9 @@ def cluster(workspace):
 
 
 @pytest.fixture
-def prometheus(workspace, cluster):
+def prometheus(workspace, cluster, request):
     """Scrapes each second, with the rules that are shipped."""
-    directory = workspace / "prometheus"
+    directory = workspace / request.node.name
     directory.mkdir()
     port = free_ports(1)[0]
     targets = ", ".join(f'"127.0.0.1:{node.admin_port}"' for node in cluster.nodes)
@@ -67,9 +69,12 @@ class Prometheus:
     def is_ready(self):
         return self.ask("/-/ready") is not None
 
-    def values(self, query):
+    def samples(self, query):
         answer = self.ask("/api/v1/query?query=" + urllib.request.quote(query))
-        return [float(sample["value"][1]) for sample in json.loads(answer)["data"]["result"]] if answer else []
+        return json.loads(answer)["data"]["result"] if answer else []
+
+    def values(self, query):
+        return [float(sample["value"][1]) for sample in self.samples(query)]
 
     def firing(self):
         answer = self.ask("/api/v1/alerts")
@@ -114,6 +119,40 @@ def test_every_metric_of_a_rule_is_on_the_page(cluster):
     assert len(names) >= 7
     for name in names:
         assert re.search(rf"^{name}[{{ ]", text, re.MULTILINE), name
+
+
+def test_every_alert_names_a_page_that_helps_and_all_such_pages_exist():
+    link = r"See (docs/operations/[\w.-]+)(?:#([\w-]+))?"
+    for group in yaml.safe_load(RULES.read_text())["groups"]:
+        for rule in group["rules"]:
+            assert re.search(link + "$", rule["annotations"]["description"]), rule["alert"]
+    for path, fragment in re.findall(link, RULES.read_text() + DASHBOARD.read_text()):
+        headings = re.findall(r"^#+ (.*)", (ROOT / path).read_text(), re.MULTILINE)
+        assert not fragment or fragment in [re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings], path
+
+
+def test_every_query_of_the_dashboard_finds_series_with_the_labels_that_it_names(cluster, prometheus):
+    def check(query, labels):
+        for name, chosen in (("$job", "rustfs-metadata"), ("$instance", ".+"), ("$__rate_interval", "5m")):
+            query = query.replace(name, chosen)
+        # A rate needs two scrapes.
+        for sample in wait_until(lambda: prometheus.samples(query), 120, f"Prometheus takes this, and finds something: {query}"):
+            assert set(labels) <= set(sample["metric"]), query
+
+    use(cluster)
+    dashboard = json.loads(DASHBOARD.read_text())
+    for variable in dashboard["templating"]["list"]:
+        if variable["type"] == "query":
+            selector, label = re.fullmatch(r"label_values\((.+), (\w+)\)", variable["query"]).groups()
+            check(selector, [label])
+    targets = [target for panel in dashboard["panels"] for each in panel.get("panels", [panel]) for target in each["targets"]]
+    assert targets
+    for target in targets:
+        check(target["expr"], re.findall(r"\{\{(\w+)\}\}", target.get("legendFormat", "")))
+        # Prometheus groups by a label that does not exist, and says nothing.
+        grouping = re.findall(r"\w+", " ".join(re.findall(r"by \((.*?)\)", target["expr"])))
+        for selector in re.findall(r"\w+\{.*?\}", target["expr"]):
+            check(selector, grouping + re.findall(r'(\w+)[=!~]+"', selector))
 
 
 def test_promtool_has_nothing_to_say_against_the_page(cluster):

@@ -24,6 +24,7 @@ tests:
               summary: The cluster has no leader
               description: >-
                 No node that answers knows a leader. Writes and linearizable reads fail until a majority of the voters is connected again.
+                See docs/operations/lose-the-quorum.md
   - name: a node is down
     interval: 10s
     input_series:
@@ -37,7 +38,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: 'a:9100', severity: critical}
             exp_annotations:
               summary: 'Node a:9100 does not answer'
-              description: One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+              description: >-
+                One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+                See docs/operations/lose-a-node.md
   - name: a node does not serve
     interval: 30s
     input_series:
@@ -50,7 +53,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: Node a does not serve
-              description: It answers and is no part of the cluster that works. GET /metadata/status says why.
+              description: >-
+                It answers and is no part of the cluster that works. GET /metadata/status says why.
+                See docs/operations/cluster.md#what-a-node-tells
   - name: a node is far behind for a minute
     interval: 10s
     input_series:
@@ -64,7 +69,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, node: '2', severity: warning}
             exp_annotations:
               summary: Node 2 is 1001 entries behind
-              description: It counts for no quorum of new writes until it has caught up.
+              description: >-
+                It counts for no quorum of new writes until it has caught up.
+                See docs/operations/admin.md#look
   - name: writes are slow on the whole, whichever node was asked
     interval: 10s
     input_series:
@@ -79,7 +86,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, severity: warning}
             exp_annotations:
               summary: 'Writes take 235ms (p99)'
-              description: Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+              description: >-
+                Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+                See docs/operations/tune.md
   - name: the log's disk is slow on one node
     interval: 10s
     input_series:
@@ -95,7 +104,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: "The log's disk on a takes 235ms for a write (p99)"
-              description: Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+              description: >-
+                Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+                See docs/operations/tune.md
   - name: leaders come and go
     interval: 1m
     input_series:
@@ -108,7 +119,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: Node a has seen 7 leaders in ten minutes
-              description: Elections come from lost connections, pauses of processes and slow disks.
+              description: >-
+                Elections come from lost connections, pauses of processes and slow disks.
+                See docs/operations/tune.md
       - {eval_time: 18m, alertname: MetadataLeaderChanges}
   - name: bodies are missing for long
     interval: 1m
@@ -122,7 +135,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: Node a lacks 3 bodies of objects
-              description: Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
+              description: >-
+                Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
+                See docs/operations/cluster.md#when-something-is-broken
   - name: many S3 requests have wrong keys, whichever way they are wrong
     interval: 1m
     input_series:
@@ -138,7 +153,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: Node a has refused 120 requests in ten minutes for their keys
-              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+              description: >-
+                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#is-somebody-trying-to-get-in
   - name: wrong keys by gRPC count alone, and together with those by S3
     interval: 1m
     input_series:
@@ -153,11 +170,15 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: Node a has refused 120 requests in ten minutes for their keys
-              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+              description: >-
+                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#is-somebody-trying-to-get-in
           - exp_labels: {job: rustfs-metadata, instance: b, severity: warning}
             exp_annotations:
               summary: Node b has refused 120 requests in ten minutes for their keys
-              description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+              description: >-
+                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#is-somebody-trying-to-get-in
   - name: strangers knock at the port of the peers
     interval: 1m
     input_series:
@@ -170,7 +191,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: 30 connections to the peer port of a have failed to authenticate in ten minutes
-              description: Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
+              description: >-
+                Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
+                See docs/operations/monitor.md#is-somebody-trying-to-get-in
   - name: a webhook takes no events
     interval: 5m
     input_series:
@@ -184,7 +207,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, target: hook, severity: warning}
             exp_annotations:
               summary: The webhook hook has taken no events for 15m 0s
-              description: Events wait for it. The log of the leader says why (A target of notifications does not take events).
+              description: >-
+                Events wait for it. The log of the leader says why (A target of notifications does not take events).
+                See docs/operations/monitor.md#a-webhook-takes-no-events
       - {eval_time: 90m, alertname: MetadataNotificationsExpiring}
       - eval_time: 110m
         alertname: MetadataNotificationsExpiring
@@ -192,7 +217,9 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, target: hook, severity: critical}
             exp_annotations:
               summary: Events for the webhook hook have used 62.5% of their time
-              description: At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
+              description: >-
+                At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
+                See docs/operations/monitor.md#a-webhook-takes-no-events
   - name: a webhook has missed events
     interval: 5m
     input_series:
@@ -205,4 +232,6 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, target: hook, severity: critical}
             exp_annotations:
               summary: The webhook hook has missed events
-              description: They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
+              description: >-
+                They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
+                See docs/operations/monitor.md#a-webhook-takes-no-events

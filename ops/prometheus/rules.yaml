@@ -9,7 +9,9 @@ groups:
           severity: critical
         annotations:
           summary: The cluster has no leader
-          description: No node that answers knows a leader. Writes and linearizable reads fail until a majority of the voters is connected again.
+          description: >-
+            No node that answers knows a leader. Writes and linearizable reads fail until a majority of the voters is connected again.
+            See docs/operations/lose-the-quorum.md
 
       - alert: MetadataNodeDown
         expr: up{job="rustfs-metadata"} == 0
@@ -18,7 +20,9 @@ groups:
           severity: critical
         annotations:
           summary: "Node {{ $labels.instance }} does not answer"
-          description: One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+          description: >-
+            One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+            See docs/operations/lose-a-node.md
 
       - alert: MetadataNodeNotReady
         expr: rustfs_metadata_ready{job="rustfs-metadata"} == 0
@@ -27,7 +31,9 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} does not serve"
-          description: It answers and is no part of the cluster that works. GET /metadata/status says why.
+          description: >-
+            It answers and is no part of the cluster that works. GET /metadata/status says why.
+            See docs/operations/cluster.md#what-a-node-tells
 
       - alert: MetadataHighLag
         expr: rustfs_metadata_replication_lag_entries{job="rustfs-metadata"} > 1000
@@ -36,7 +42,9 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.node }} is {{ $value }} entries behind"
-          description: It counts for no quorum of new writes until it has caught up.
+          description: >-
+            It counts for no quorum of new writes until it has caught up.
+            See docs/operations/admin.md#look
 
       - alert: MetadataHighWriteLatency
         expr: >-
@@ -46,7 +54,9 @@ groups:
           severity: warning
         annotations:
           summary: "Writes take {{ $value | humanizeDuration }} (p99)"
-          description: Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+          description: >-
+            Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+            See docs/operations/tune.md
 
       - alert: MetadataSlowLog
         expr: >-
@@ -56,7 +66,9 @@ groups:
           severity: warning
         annotations:
           summary: "The log's disk on {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write (p99)"
-          description: Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+          description: >-
+            Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+            See docs/operations/tune.md
 
       - alert: MetadataLeaderChanges
         expr: increase(rustfs_metadata_raft_leader_changes_total{job="rustfs-metadata"}[10m]) > 5
@@ -64,7 +76,9 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} has seen {{ $value | humanize }} leaders in ten minutes"
-          description: Elections come from lost connections, pauses of processes and slow disks.
+          description: >-
+            Elections come from lost connections, pauses of processes and slow disks.
+            See docs/operations/tune.md
 
       - alert: MetadataBodiesMissing
         expr: rustfs_metadata_bodies_missing{job="rustfs-metadata"} > 0
@@ -73,7 +87,9 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} lacks {{ $value }} bodies of objects"
-          description: Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
+          description: >-
+            Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
+            See docs/operations/cluster.md#when-something-is-broken
 
       - alert: MetadataNotificationsDelayed
         expr: rustfs_metadata_notifications_delay_seconds{job="rustfs-metadata"} > 300
@@ -82,7 +98,9 @@ groups:
           severity: warning
         annotations:
           summary: "The webhook {{ $labels.target }} has taken no events for {{ $value | humanizeDuration }}"
-          description: Events wait for it. The log of the leader says why (A target of notifications does not take events).
+          description: >-
+            Events wait for it. The log of the leader says why (A target of notifications does not take events).
+            See docs/operations/monitor.md#a-webhook-takes-no-events
 
       - alert: MetadataNotificationsExpiring
         expr: >-
@@ -93,7 +111,9 @@ groups:
           severity: critical
         annotations:
           summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their time"
-          description: At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
+          description: >-
+            At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
+            See docs/operations/monitor.md#a-webhook-takes-no-events
 
       - alert: MetadataNotificationsLost
         expr: increase(rustfs_metadata_notifications_gaps_total{job="rustfs-metadata"}[1h]) > 0
@@ -101,7 +121,9 @@ groups:
           severity: critical
         annotations:
           summary: "The webhook {{ $labels.target }} has missed events"
-          description: They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
+          description: >-
+            They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
+            See docs/operations/monitor.md#a-webhook-takes-no-events
 
       - alert: MetadataWrongKeys
         expr: >-
@@ -112,7 +134,9 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} has refused {{ $value | humanize }} requests in ten minutes for their keys"
-          description: Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+          description: >-
+            Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
+            See docs/operations/monitor.md#is-somebody-trying-to-get-in
 
       - alert: MetadataPeerStrangers
         expr: increase(rustfs_metadata_peer_handshakes_failed_total{job="rustfs-metadata"}[10m]) > 20
@@ -120,4 +144,6 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanize }} connections to the peer port of {{ $labels.instance }} have failed to authenticate in ten minutes"
-          description: Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
+          description: >-
+            Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
+            See docs/operations/monitor.md#is-somebody-trying-to-get-in
