@@ -202,6 +202,15 @@ let package = Package(
             ]
         ),
         .target(
+            name: "Migration",
+            dependencies: [
+                "Addresses", "Metadata", "S3API", "StoredBodies", "WebRequests", nioCore,
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "Crypto", package: "swift-crypto"),
+                .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
+        .target(
             name: "Notifications",
             dependencies: [
                 "Addresses", "Metadata", "S3API", "WebRequests", .product(name: "Crypto", package: "swift-crypto"),
@@ -230,7 +239,7 @@ let package = Package(
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
-                "Addresses", "AdminDocuments", "Backup", nioCore,
+                "Addresses", "AdminDocuments", "Backup", "Migration", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOTLS", package: "swift-nio"),
@@ -243,7 +252,7 @@ let package = Package(
             dependencies: [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
                 "Configuration", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
-                "Notifications", "OpenID",
+                "Migration", "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", "WebConsole",
                 nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -410,6 +419,7 @@ let package = Package(
                 "Addresses", "Metadata", "Notifications", "S3API", nioCore, .product(name: "Logging", package: "swift-log"),
             ]
         ),
+        .testTarget(name: "MigrationTests", dependencies: ["Migration", "S3API"]),
         .testTarget(
             name: "WebRequestsTests",
             dependencies: [

@@ -8,7 +8,8 @@ package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
     /// Path and query, as a request names them.
     package let target: String
 
-    package init(_ text: String) throws(AddressProblem) {
+    /// - Parameter allowsPlainText: `http` to any address, for requests that are signed and carry no token.
+    package init(_ text: String, allowsPlainText: Bool = false) throws(AddressProblem) {
         guard text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "#") }) else {
             throw AddressProblem("has a fragment, or characters that no URL has")
         }
@@ -19,12 +20,19 @@ package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
         let hasPort = authority.split(separator: "]", omittingEmptySubsequences: false).last?.contains(":") == true
         address = try NetworkAddress(
             parsing: hasPort ? String(authority) : "\(authority):\(isSecure ? 443 : 80)", emptyHost: nil)
-        guard isSecure || address.isLoopback else {
+        guard isSecure || allowsPlainText || address.isLoopback else {
             throw AddressProblem("is not encrypted: only a loopback address may be asked without https")
         }
         let target = rest.dropFirst(authority.count)
         self.target = target.hasPrefix("/") ? String(target) : "/\(target)"
         description = text
+    }
+
+    /// Of an S3 server. Many of them have no certificate in their own network.
+    package init(s3Endpoint text: String) throws(AddressProblem) {
+        guard !text.contains("@") else { throw AddressProblem("has a user's name or a password") }
+        try self.init(text, allowsPlainText: true)
+        guard target == "/" else { throw AddressProblem("has a path or a query") }
     }
 
     /// Without `https://`, as ARNs and the keys of conditions name an identity provider.

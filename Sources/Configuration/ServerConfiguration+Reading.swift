@@ -44,6 +44,7 @@ extension ServerConfiguration {
         let metadata = root.section("metadata") { MetadataKeys(reading: $0, dataDirectory: directory) }
         let openID = root.section("openid") { OpenIDKeys(reading: $0) }
         let notifications = root.section("notifications") { NotificationKeys(reading: $0) }
+        let readThrough = root.optionalSection("read_through") { ReadThrough(reading: $0, reader) } ?? nil
         let bootstrap = root.section("bootstrap") { BootstrapKeys(reading: $0, reader) }
 
         s3.check(reader)
@@ -66,6 +67,7 @@ extension ServerConfiguration {
             tls: validTLS, encryption: encryption, openID: openID.value, notifications: notifications.value, log: log,
             storage: storage, metadata: metadata.value,
             bootstrap: bootstrap.value)
+        self.readThrough = readThrough
     }
 }
 

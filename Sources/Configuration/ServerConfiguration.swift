@@ -16,6 +16,7 @@ package struct ServerConfiguration: Sendable, Equatable {
     package var encryption: Encryption
     package var openID: OpenID
     package var notifications: Notifications
+    package var readThrough: ReadThrough?
     package var log: Log
     package var storage: Storage
     package var metadata: Metadata

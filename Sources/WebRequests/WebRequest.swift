@@ -33,14 +33,14 @@ package struct WebRequest: Sendable {
 
     package func send() async throws(Failure) -> Answer {
         do {
-            let response = try await exchange(url.isSecure ? try await tlsContext() : nil)
+            let response = try await exchange(url.isSecure ? try await Self.tlsContext(authorityFile) : nil)
             return Answer(
                 status: Int(response.head.status.code), body: response.body.map { Array($0.readableBytesView) } ?? [])
         } catch { throw Failure(description: Self.meaning(of: error)) }
     }
 
-    private func tlsContext() async throws -> NIOSSLContext {
-        try await NIOThreadPool.singleton.runIfActive { [authorityFile] in
+    static func tlsContext(_ authorityFile: String?) async throws -> NIOSSLContext {
+        try await NIOThreadPool.singleton.runIfActive {
             var configuration = TLSConfiguration.makeClientConfiguration()
             if let authorityFile {
                 configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authorityFile))
@@ -59,13 +59,7 @@ package struct WebRequest: Sendable {
             .channelInitializer { [url, byteCountMax] channel in
                 channel.eventLoop.makeCompletedFuture {
                     let pipeline = channel.pipeline.syncOperations
-                    if let tls {
-                        // An address is no name that a client may ask for; the certificate is compared with it all the same.
-                        let isAddress = (try? SocketAddress(ipAddress: url.address.host, port: 0)) != nil
-                        try pipeline.addHandler(
-                            NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.address.host))
-                    }
-                    try pipeline.addHTTPClientHandlers()
+                    try pipeline.addClientHandlers(for: url, tls)
                     try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: byteCountMax))
                     try pipeline.addHandler(AnswerHandler(answer))
                 }
@@ -89,7 +83,7 @@ package struct WebRequest: Sendable {
     }
 
     /// BoringSSL's errors have no codes here, and name lines of its sources.
-    private static func meaning(of error: any Error) -> String {
+    static func meaning(of error: any Error) -> String {
         if let failure = (error as? NIOConnectionError)?.connectionErrors.first { return "\(failure.error)" }
         if error is NIOHTTPObjectAggregatorError { return "its answer is too long" }
         return "\(error)".contains("CERTIFICATE_VERIFY_FAILED") ? "its certificate is not trusted" : "\(error)"
@@ -111,5 +105,17 @@ private final class AnswerHandler: ChannelInboundHandler {
     func channelInactive(context: ChannelHandlerContext) {
         answer.fail(WebRequest.Failure(description: "the connection was closed"))
         context.fireChannelInactive()
+    }
+}
+
+extension ChannelPipeline.SynchronousOperations {
+    func addClientHandlers(for url: ServiceURL, _ tls: NIOSSLContext?) throws {
+        if let tls {
+            // An address is no name that a client may ask for; the certificate is compared with it all the same.
+            let isAddress = (try? SocketAddress(ipAddress: url.address.host, port: 0)) != nil
+            try addHandler(
+                NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.address.host))
+        }
+        try addHTTPClientHandlers()
     }
 }

@@ -2,8 +2,8 @@ import AdminDocuments
 import ArgumentParser
 import Foundation
 
-/// The operator's command line: every subcommand but one is a request to the administration interface of a node;
-/// that one looks at a snapshot file.
+/// The operator's command line: every subcommand but two is a request to the administration interface of a node;
+/// one looks at a snapshot file, and one copies from another S3 server.
 @main
 struct RustFSAdmin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -18,7 +18,7 @@ struct RustFSAdmin: AsyncParsableCommand {
         version: Version.current,
         subcommands: [
             MetadataCommands.self, BucketCommands.self, UserCommands.self, GroupCommands.self, KeyCommands.self,
-            PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self,
+            PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
         ]
     )
 

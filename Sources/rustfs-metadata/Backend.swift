@@ -30,16 +30,19 @@ protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
 }
 
 /// What stands behind the S3 endpoint: the engine and the service over it.
-struct Backend<Engine: ServedEngine>: Sendable {
-    let s3Handler: S3Service<Engine>
+struct Backend<Engine: ServedEngine, Front: MetadataEngine>: Sendable {
+    let s3Handler: S3Service<Front>
     let engine: Engine
     let exporter: BackupExporter
 
     private let hashingThreads: NIOThreadPool
 
-    /// - Parameter masterSecrets: see `MasterSecrets`.
+    /// - Parameters:
+    ///   - front: the engine as clients see it: itself, or with a source that it reads through.
+    ///   - masterSecrets: see `MasterSecrets`.
     init(
-        _ engine: Engine, _ configuration: ServerConfiguration, masterSecrets: [String], metrics: PrometheusMetricsFactory,
+        _ engine: Engine, front: Front, _ configuration: ServerConfiguration, masterSecrets: [String],
+        metrics: PrometheusMetricsFactory,
         logger: Logger
     ) {
         self.engine = engine
@@ -61,7 +64,7 @@ struct Backend<Engine: ServedEngine>: Sendable {
         service.notificationTargets = EventTargets(configuration)
         if let replication = configuration.metadata.replication { service.readConsistency = ReadConsistency(replication) }
         s3Handler = S3Service(
-            engine: engine, configuration: service,
+            engine: front, configuration: service,
             hashing: S3HashingPool(threads: hashingThreads), logger: logger)
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
     }

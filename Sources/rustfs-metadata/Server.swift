@@ -8,6 +8,7 @@ import HTTPServer
 import Logging
 import Metadata
 import MetadataAPI
+import Migration
 import NIOCore
 import NIOPosix
 import Notifications
@@ -68,8 +69,7 @@ private struct Node: Service {
     private func runLocal(on loops: MultiThreadedEventLoopGroup) async throws {
         let secrets = try MasterSecrets.load(configuration)
         let engine = try await EngineOpening.local(engineConfiguration)
-        try await run(
-            Backend(engine, configuration, masterSecrets: secrets, metrics: server.metrics, logger: logger), on: loops)
+        try await run(engine, masterSecrets: secrets, on: loops)
     }
 
     private func runReplicated(
@@ -77,17 +77,32 @@ private struct Node: Service {
     ) async throws {
         let secrets = try MasterSecrets.load(configuration)
         let engine = try await EngineOpening.replicated(engineConfiguration, cluster)
-        let backend = Backend(engine, configuration, masterSecrets: secrets, metrics: server.metrics, logger: logger)
         server.metrics.registerReplication(engine)
-        try await run(backend, on: loops) { try await engine.start() }
+        try await run(engine, masterSecrets: secrets, on: loops) { try await engine.start() }
     }
 
     /// - Parameter startPeers: returns where the node listens for the others of its cluster.
     private func run(
-        _ backend: Backend<some ServedEngine>, on loops: MultiThreadedEventLoopGroup,
-        startPeers: () async throws -> SocketAddress? = { nil }
+        _ engine: some ServedEngine, masterSecrets: [String], on loops: MultiThreadedEventLoopGroup,
+        startPeers: @escaping () async throws -> SocketAddress? = { nil }
     ) async throws {
-        try await ending(with: backend.close) { try await serve(backend, on: loops, peers: try await startPeers()) }
+        func run(front: some Metadata.MetadataEngine) async throws {
+            let backend = Backend(
+                engine, front: front, configuration, masterSecrets: masterSecrets, metrics: server.metrics, logger: logger)
+            try await ending(with: backend.close) { try await serve(backend, on: loops, peers: try await startPeers()) }
+        }
+        guard let from = configuration.readThrough else { return try await run(front: engine) }
+        let source: S3Client
+        do {
+            source = try await S3Client(
+                from.url, region: from.region, accessKey: from.accessKey, secretKey: from.secretKey,
+                authorityFile: from.authorityFile)
+        } catch {
+            await engine.close()
+            throw error
+        }
+        logger.notice("Buckets are read through from another server", metadata: ["source": "\(from.url)"])
+        try await run(front: ReadThroughEngine(engine, source: source, buckets: from.buckets, logger: logger))
     }
 
     /// The one way in which a part of the node is taken down: `end` runs when `body` has, whether that has returned or thrown.
@@ -102,7 +117,8 @@ private struct Node: Service {
     }
 
     private func serve(
-        _ backend: Backend<some ServedEngine>, on loops: MultiThreadedEventLoopGroup, peers: SocketAddress?
+        _ backend: Backend<some ServedEngine, some Metadata.MetadataEngine>, on loops: MultiThreadedEventLoopGroup,
+        peers: SocketAddress?
     ) async throws {
         let status = NodeStatus()
         let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners)
@@ -241,7 +257,8 @@ private struct Node: Service {
 extension Node {
     /// - Returns: `console` is nil unless that has an address of its own.
     private func administration(
-        _ backend: Backend<some ServedEngine>, _ access: any AccessAdministration, _ history: RequestHistory,
+        _ backend: Backend<some ServedEngine, some Metadata.MetadataEngine>, _ access: any AccessAdministration,
+        _ history: RequestHistory,
         _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
     ) throws -> (admin: HTTPServer, console: HTTPServer?) {
         func service(at address: NetworkAddress) -> AdminService {
@@ -279,7 +296,7 @@ extension Node {
 
     /// - Returns: nil: the configuration has switched it off.
     private func grpcServer(
-        _ backend: Backend<some ServedEngine>, on loops: MultiThreadedEventLoopGroup
+        _ backend: Backend<some ServedEngine, some Metadata.MetadataEngine>, on loops: MultiThreadedEventLoopGroup
     ) throws -> (server: GRPCServer, health: GRPCHealth)? {
         guard let address = configuration.grpc.address else { return nil }
         let limits = configuration.s3.limits

@@ -33,6 +33,7 @@ struct ModuleTests {
             "TextFormats",
         ],
         "MetadataAPI": ["GRPCServer", "HTTPServer", "Metadata", "S3API"],
+        "Migration": ["Addresses", "Metadata", "S3API", "StoredBodies", "WebRequests"],
         "Notifications": ["Addresses", "Metadata", "S3API", "WebRequests"],
         "AdminDocuments": [],
         // Of Metadata only the digest, which replication compares.
@@ -41,7 +42,7 @@ struct ModuleTests {
             "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
             "OpenID", "S3API", "Telemetry", "TextFormats",
         ],
-        "rustfs-admin": ["Addresses", "AdminDocuments", "Backup"],
+        "rustfs-admin": ["Addresses", "AdminDocuments", "Backup", "Migration"],
         "RaftStorage": ["Checksum", "FileSystem", "Raft"],
         "PeerTransport": ["Addresses", "Checksum", "Telemetry"],
         "Backup": ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"],
@@ -67,7 +68,8 @@ struct ModuleTests {
             "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
             "Configuration",
             "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI", "Notifications",
-            "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry",
+            "Migration", "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API",
+            "Telemetry",
             "WebConsole",
         ],
     ]

@@ -1,0 +1,161 @@
+import Metadata
+import NIOHTTP1
+import S3API
+import Synchronization
+
+/// Copies buckets from one S3 endpoint to ours. It keeps no state: what is missing follows from the listings of the two.
+package final class BucketCopy: Sendable {
+    package struct Options: Sendable {
+        package var parallelCount = 8
+        package var copiesObjects = true
+        /// Where a key is another one here, the source's newest version is put over it.
+        package var overwrites = false
+        /// What is here already is compared by its bytes, not by its ETag.
+        package var comparesBytes = false
+
+        package init() {}
+    }
+
+    /// When so many keys in a row have failed for a transient reason, a server is gone.
+    private static let outageCountMax = 16
+
+    let source: S3Client
+    let target: S3Client
+    let log: MigrationLog
+    private let options: Options
+    private let outageCount = Atomic(0)
+
+    package init(from source: S3Client, to target: S3Client, options: Options, log: MigrationLog) {
+        (self.source, self.target, self.options, self.log) = (source, target, options, log)
+    }
+
+    /// - Parameter names: empty: all.
+    /// - Throws: `MigrationError` if a server is gone or does not list buckets. All else is in the report.
+    package func run(buckets names: [String]) async throws {
+        let existing = try await Self.buckets(of: target)
+        for bucket in names.isEmpty ? try await Self.buckets(of: source) : names {
+            do {
+                try await copy(bucket, existing: existing)
+                log.count { $0.buckets += 1 }
+            } catch let error where (error as? MigrationError)?.isTransient != true { log.fail(bucket, "\(error)") }
+        }
+    }
+
+    private static func buckets(of client: S3Client) async throws -> [String] {
+        let list = try await client.document("ListAllMyBucketsResult", .init())
+        return list.child("Buckets")?.children.compactMap { $0.value("Name") } ?? []
+    }
+
+    private func copy(_ bucket: String, existing: [String]) async throws {
+        guard !existing.contains(where: { $0.hasPrefix(KeyNote.bucketPrefix(for: bucket)) }) else {
+            throw MigrationError(
+                "it was read through, and this node does not do so: a copy would bring back what clients deleted")
+        }
+        let isNew = !existing.contains(bucket)
+        let isVersioned = try await retrying { try await prepare(bucket, isNew: isNew) }
+        let isReadThrough = try await retrying { try await self.isReadThrough(bucket) }
+        await copySettings(of: bucket, isInUse: isReadThrough && !isNew)
+        guard options.copiesObjects else { return }
+        var theirs = SourceListing(source, bucket: bucket, withVersions: isVersioned)
+        if isReadThrough {
+            if options.overwrites || options.comparesBytes {
+                throw MigrationError("it is read through and clients change it: nothing can be compared or overwritten")
+            }
+            return try await inParallel(options.parallelCount) {
+                try await theirs.nextHistory()?.first?.key
+            } work: { [self] key in
+                try await attempt(key, in: bucket) { try await settle(key, in: bucket) }
+            }
+        }
+        var ours = SourceListing(target, bucket: bucket, withVersions: true)
+        var surplusCount = 0
+        try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion])? in
+            let history = try await theirs.nextHistory()
+            while let key = try await ours.nextKey(), history.map({ key < $0[0].key }) ?? true {
+                _ = try await ours.nextHistory()
+                surplusCount += 1
+            }
+            guard let history else { return nil }
+            return (history, try await ours.nextKey() == history[0].key ? try await ours.nextHistory() ?? [] : [])
+        } work: { [self] history, listed in
+            // An attempt that has failed may have had an effect. And a source may list its keys in another order than we do.
+            var known = listed.isEmpty ? nil : listed
+            try await attempt(history[0].key, in: bucket) {
+                let present =
+                    if let known = known.take() { known } else { try await target.history(of: history[0].key, in: bucket) }
+                try await copy(history, over: isVersioned ? present : present.suffix(1), in: bucket)
+            }
+        }
+        if surplusCount > 0 { log.remark(bucket, "keys that are only here, and stay: \(surplusCount)") }
+    }
+
+    private func attempt(_ key: ObjectKey, in bucket: String, _ body: () async throws -> Void) async throws {
+        do {
+            try await retrying(body)
+            outageCount.store(0, ordering: .relaxed)
+        } catch let error where !(error is CancellationError) {
+            log.fail("\(bucket)/\(key)", "\(error)")
+            guard (error as? MigrationError)?.isTransient == true else { return }
+            if outageCount.add(1, ordering: .relaxed).newValue >= Self.outageCountMax { throw error }
+        }
+    }
+
+    /// Such a bucket does not list its versions, which a copy from outside needs: none is made by mistake.
+    private func isReadThrough(_ bucket: String) async throws -> Bool {
+        do { try await target.send(.init(bucket: bucket, query: ["versions": "", "max-keys": "1"])) } catch let error
+            as MigrationError
+            where error.status == 501
+        {
+            return true
+        }
+        return false
+    }
+
+    /// The server copies a key before it answers a request that names a version of it, whether there is such a version or not.
+    private func settle(_ key: ObjectKey, in bucket: String) async throws {
+        do {
+            try await target.send(
+                .init(bucket: bucket, key: key, query: ["tagging": "", "versionId": "null"], seconds: 6 * 3600))
+        } catch let error as MigrationError where ["NoSuchKey", "NoSuchVersion", "MethodNotAllowed"].contains(error.code) {}
+        log.count { $0.settled += 1 }
+    }
+
+    /// Both are oldest first. What is present must be the beginning of the history.
+    private func copy(_ history: [SourceVersion], over present: [SourceVersion], in bucket: String) async throws {
+        var sameCount = 0
+        for (theirs, ours) in zip(history, present) {
+            guard try await isSame(theirs, ours, in: bucket) else { break }
+            sameCount += 1
+        }
+        var missing = history[sameCount...]
+        if sameCount < present.count, let theirs = history.last, let ours = present.last {
+            guard options.overwrites else {
+                throw MigrationError("it differs from what is here, which stays (see --overwrite)")
+            }
+            missing = try await isSame(theirs, ours, in: bucket) ? [] : [theirs]
+            if history.count > 1 { log.remark("\(bucket)/\(theirs.key)", "its older versions differ from those here") }
+        }
+        let copy = EndpointTarget(client: target, bucket: bucket, key: history[0].key, newest: present.last)
+        for version in missing {
+            if version.isDeleteMarker {
+                try await copy.putDeleteMarker()
+            } else {
+                let object = try await SourceObject(source, bucket: bucket, key: version.key, version: version.id)
+                let isChecked = try await object.copy(to: copy) { [log] count in log.count { $0.bytes += UInt64(count) } }
+                if !isChecked { log.count { $0.unchecked += 1 } }
+            }
+            log.count { $0.copied += 1 }
+        }
+        log.count { $0.present += sameCount }
+    }
+
+    private func isSame(_ theirs: SourceVersion, _ ours: SourceVersion, in bucket: String) async throws -> Bool {
+        guard theirs.isDeleteMarker == ours.isDeleteMarker, theirs.size == ours.size else { return false }
+        if theirs.isDeleteMarker || theirs.etag == ours.etag && !options.comparesBytes { return true }
+        // The copy of an encrypted object has another ETag.
+        let original = try await SourceObject(source, bucket: bucket, key: theirs.key, version: theirs.id)
+        let copy = try await SourceObject(target, bucket: bucket, key: ours.key, version: ours.id)
+        guard original.headers == copy.headers else { return false }
+        return try await original.md5() == copy.md5()
+    }
+}

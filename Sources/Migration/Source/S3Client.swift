@@ -1,0 +1,152 @@
+package import Addresses
+import Crypto
+import Metadata
+import NIOCore
+import NIOHTTP1
+import S3API
+import WebRequests
+
+/// Signed requests to an S3 server, path-style.
+package struct S3Client: Sendable {
+    struct Request {
+        var method = HTTPMethod.GET
+        var bucket = ""
+        var key: ObjectKey?
+        /// Those that are nil are left out, here and of the headers.
+        var query: [String: String?] = [:]
+        /// Names in lower case.
+        var headers: [String: String?] = [:]
+        var body: [UInt8] = []
+        var service = "s3"
+        /// For which the server may be silent.
+        var seconds: Int64 = 60
+    }
+
+    /// A page of 1,000 keys of 1,024 bytes, each escaped, has less.
+    private static let documentByteCountMax = 8 << 20
+
+    private let web: WebClient
+    private let region: String
+    private let accessKey: String
+    private let secretKey: String
+
+    package init(
+        _ url: ServiceURL, region: String, accessKey: String, secretKey: String, authorityFile: String?
+    ) async throws(MigrationError) {
+        do { web = try await WebClient(url, authorityFile: authorityFile) } catch {
+            throw MigrationError("The certificates for \(url) cannot be used: \(error)")
+        }
+        (self.region, self.accessKey, self.secretKey) = (region, accessKey, secretKey)
+    }
+
+    /// The head of a successful answer, whose body is still to be read.
+    /// - Parameter content: in place of the request's own body.
+    func open(_ request: Request, content: SourceBytes? = nil) async throws -> (headers: HTTPHeaders, body: WebClient.Exchange)
+    {
+        let (head, exchange) = try await reaching {
+            let exchange = try await web.begin(signed(request, streamedByteCount: content?.byteCount), seconds: request.seconds)
+            do {
+                if !request.body.isEmpty { try await exchange.write(ByteBuffer(bytes: request.body)) }
+                while let bytes = try await content?.next() { try await exchange.write(bytes) }
+            } catch is WebClient.Failure {
+                // A server that refuses a request closes the connection, and may have said why.
+            }
+            return (try await exchange.answer(), exchange)
+        }
+        if (200..<300).contains(head.status.code) { return (head.headers, exchange) }
+        let root = try? XMLReader.read(try await collect(exchange))
+        let error = root?.child("Error") ?? root
+        let code = String((error?.value("Code") ?? "").prefix(64))
+        let message = error?.value("Message").map { ": \($0.prefix(400))" } ?? ""
+        throw MigrationError(
+            "\(web.url) answers \(head.status.code) \(code)\(message)", kind: .answered(status: head.status.code, code: code))
+    }
+
+    @discardableResult
+    func send(_ request: Request, content: SourceBytes? = nil) async throws -> (headers: HTTPHeaders, body: [UInt8]) {
+        let (headers, exchange) = try await open(request, content: content)
+        return (headers, try await collect(exchange))
+    }
+
+    /// - Parameter root: what another server says with the status 200 must not pass for an empty list.
+    func document(_ root: String, _ request: Request) async throws -> XMLElement {
+        let bytes = try await send(request).body
+        // Off the event loop of a server's request.
+        guard let document = await Task.detached(operation: { try? XMLReader.read(bytes) }).value, document.name == root else {
+            throw MigrationError("the answer is no \(root)")
+        }
+        return document
+    }
+
+    private func collect(_ exchange: WebClient.Exchange) async throws -> [UInt8] {
+        var all: [UInt8] = []
+        while let bytes = try await reaching({ try await exchange.read() }) {
+            all += bytes.readableBytesView
+            guard all.count <= Self.documentByteCountMax else { throw MigrationError("the answer is too long") }
+        }
+        return all
+    }
+
+    func reaching<Value>(_ body: () async throws -> Value) async throws -> Value {
+        do { return try await body() } catch let failure as WebClient.Failure {
+            throw MigrationError("\(web.url): \(failure)", kind: .unreachable)
+        }
+    }
+
+    /// As a query or a form, in the order that is signed.
+    static func encoded(_ parameters: [String: String?]) -> String {
+        parameters.compactMapValues { $0 }.sorted { $0.key < $1.key }.map { "\($0.key)=\(encoded($0.value.utf8))" }.joined(
+            separator: "&")
+    }
+
+    private static func encoded(_ bytes: some Sequence<UInt8>, keepingSlashes: Bool = false) -> String {
+        var text: [UInt8] = []
+        CanonicalRequest.appendEncoded(bytes, keepingSlashes: keepingSlashes, to: &text)
+        return text.text
+    }
+
+    private func signed(_ request: Request, streamedByteCount: UInt64?) -> HTTPRequestHead {
+        let path =
+            "/" + Self.encoded(request.bucket.utf8)
+            + (request.key.map { "/" + Self.encoded($0.bytes, keepingSlashes: true) } ?? "")
+        let query = Self.encoded(request.query)
+        let time = S3Timestamp(milliseconds: S3ServiceConfiguration.systemClock()).basicISO8601
+        let hash = streamedByteCount == nil ? Hexadecimal.encode(SHA256.hash(data: request.body)).text : "UNSIGNED-PAYLOAD"
+        var fields = request.headers.compactMapValues { $0 }
+        // As it was written: a proxy may drop a port that is the default.
+        fields["host"] = String(web.url.name.prefix { $0 != "/" })
+        fields["x-amz-date"] = time
+        fields["x-amz-content-sha256"] = hash
+        if !request.body.isEmpty { fields["content-md5"] = Base64.encode(Array(Insecure.MD5.hash(data: request.body))) }
+        let sorted = fields.sorted { $0.key < $1.key }
+        let names = sorted.map(\.key).joined(separator: ";")
+        let lines = sorted.map { name, value in
+            let words = Array(value.utf8).split { $0 == 0x20 || $0 == 0x09 }
+            return "\(name):\(Array(words.joined(separator: [0x20])).text)\n"
+        }
+        let canonical = [request.method.rawValue, path, query, lines.joined(), names, hash].joined(separator: "\n")
+        let scope = SigningScope(accessKey: accessKey, date: String(time.prefix(8)), region: region, service: request.service)
+        let signature = SigningKey(secretKey: secretKey, scope: scope)
+            .sign(StringToSign.request(canonicalRequest: Array(canonical.utf8), timestamp: time, scope: scope))
+
+        var headers = HTTPHeaders(sorted.map { ($0.key, $0.value) })
+        headers.add(
+            name: "authorization",
+            value: "AWS4-HMAC-SHA256 Credential=\(accessKey)/\(scope.text), SignedHeaders=\(names), "
+                + "Signature=\(Hexadecimal.encode(signature).text)")
+        headers.add(name: "user-agent", value: "rustfs-metadata")
+        if request.method == .PUT || request.method == .POST {
+            headers.add(name: "content-length", value: "\(streamedByteCount ?? UInt64(request.body.count))")
+        }
+        return HTTPRequestHead(
+            version: .http1_1, method: request.method, uri: query.isEmpty ? path : "\(path)?\(query)", headers: headers)
+    }
+}
+
+extension [UInt8] {
+    var text: String { String(decoding: self, as: UTF8.self) }
+}
+
+extension XMLElement {
+    func all(_ name: String) -> [XMLElement] { children.filter { $0.name == name } }
+}

@@ -1,0 +1,168 @@
+"""Clients use a bucket while its objects are still at another server."""
+
+import concurrent.futures
+import types
+
+import pytest
+
+from support.clients import error_of, make_client, raw
+from support.migration import PARTS, fill, history, migrate, policy, read, running_source, source  # noqa: F401
+from support.server import write_configuration
+from support.source import KEYS
+
+
+def section(source, bucket):
+    return f"read_through:\n  url: {source.url}\n  access_key: {KEYS[0]}\n  secret_key: {KEYS[1]}\n  buckets: [{bucket}]\n"
+
+
+@pytest.fixture
+def switch(source, own_server):
+    """Fills a bucket of the source, and gives a client of a server that reads it through."""
+
+    def start(bucket, writes, **options):
+        fill(source, bucket, writes, **options)
+        write_configuration(own_server.configuration, section(source, bucket))
+        migrate(source, own_server.start(), bucket, "--no-objects")
+        return make_client(own_server)
+
+    return start
+
+
+def without_source(server):
+    write_configuration(server.configuration)
+    return make_client(server.restart())
+
+
+def names(s3, bucket, operation="list_objects_v2", **options):
+    found = []
+    for page in s3.get_paginator(operation).paginate(Bucket=bucket, **options):
+        found += sorted([each["Key"] for each in page.get("Contents", [])] + [each["Prefix"] for each in page.get("CommonPrefixes", [])])
+    return found
+
+
+def test_reads_come_from_the_source_by_our_rules(source, switch, own_server):
+    s3, whole = switch("reads", [("parts", PARTS), ("empty", b"")]), b"".join(PARTS)
+    etag = source.s3.put_object(Bucket="reads", Key="tagged", Body=b"hello", Tagging="open=yes", Metadata={"a": "b"})["ETag"]
+    assert read(s3, "reads", "parts") == whole and read(s3, "reads", "empty") == b""
+    assert read(s3, "reads", "parts", Range="bytes=70000-900000") == whole[70000:900001]
+    assert read(s3, "reads", "parts", Range="bytes=-4") == b"part"
+    head = s3.head_object(Bucket="reads", Key="tagged")
+    assert (head["ETag"], head["ContentLength"], head["Metadata"]) == (etag, 5, {"a": "b"})
+    assert raw(own_server, "GET", "/reads/tagged", {"If-None-Match": etag}).status == 304
+    assert [raw(own_server, "GET", f"/reads/{key}").code for key in ("absent", "a//b")] == ["NoSuchKey"] * 2
+
+    source.requests.clear()
+    for method, target in [("GET", "/reads/tagged"), ("GET", "/reads"), ("DELETE", "/reads/tagged")]:
+        assert raw(own_server, method, target, user="alice").status == raw(own_server, method, target, sign=False).status == 403
+    assert source.requests == []
+    condition = {"StringEquals": {"s3:ExistingObjectTag/open": "yes"}}
+    s3.put_bucket_policy(Bucket="reads", Policy=policy("reads/*", Principal="*", Condition=condition))
+    assert [raw(own_server, "GET", f"/reads/{key}", sign=False).status for key in ("tagged", "empty")] == [200, 403]
+
+
+def test_listings_have_both_sides_and_nothing_that_was_deleted(switch):
+    s3 = switch("lists", [(key, b"old") for key in ["a", "b b+", "c/1", "c/2", "d/1", "d/2", "e", "g/1", "h"]])
+    for key in ("a", "c/3", "f/1", "z"):
+        s3.put_object(Bucket="lists", Key=key, Body=b"newer")
+    s3.delete_objects(Bucket="lists", Delete={"Objects": [{"Key": key} for key in ("c/1", "d/1", "d/2", "e")]})
+    for operation, count in [("list_objects_v2", 1), ("list_objects", 2), ("list_objects_v2", 1000)]:
+        assert names(s3, "lists", operation, MaxKeys=count) == ["a", "b b+", "c/2", "c/3", "f/1", "g/1", "h", "z"]
+        assert names(s3, "lists", operation, MaxKeys=count, Delimiter="/") == ["a", "b b+", "c/", "f/", "g/", "h", "z"]
+    assert names(s3, "lists", Prefix="c/", StartAfter="b") == ["c/2", "c/3"]
+    assert [each["Size"] for each in s3.list_objects_v2(Bucket="lists", MaxKeys=2)["Contents"]] == [5, 3]
+    assert error_of(lambda: s3.delete_bucket(Bucket="lists"))[0] == 501
+
+
+@pytest.mark.parametrize("versioned", [False, True])
+def test_writes_find_what_the_source_has_and_outlast_the_copy(source, switch, own_server, versioned):
+    bucket = f"writes-{int(versioned)}"
+    keys = ["replaced", "deleted", "locked", "swapped", "tagged", "renamed", "described", "untouched"]
+    s3 = switch(bucket, [(key, b"old") for key in keys], versioned=versioned)
+    s3.put_object(Bucket=bucket, Key="replaced", Body=b"new")
+    s3.delete_object(Bucket=bucket, Key="deleted")
+    assert error_of(lambda: s3.put_object(Bucket=bucket, Key="locked", Body=b"new", IfNoneMatch="*"))[0] == 412
+    s3.put_object(Bucket=bucket, Key="fresh//key", Body=b"new", IfNoneMatch="*")
+    s3.put_object(Bucket=bucket, Key="swapped", Body=b"new", IfMatch=s3.head_object(Bucket=bucket, Key="swapped")["ETag"])
+    s3.put_object_tagging(Bucket=bucket, Key="tagged", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    assert raw(own_server, "PUT", f"/{bucket}/moved?renameObject", {"x-amz-rename-source": "renamed"}).status == 200
+    s3.copy_object(Bucket=bucket, Key="copied", CopySource=f"{bucket}/untouched")
+    s3.copy_object(Bucket=bucket, Key="described", CopySource=f"{bucket}/described", MetadataDirective="REPLACE", Metadata={"a": "b"})
+
+    def check(s3):
+        expected = dict.fromkeys(["locked", "tagged", "moved", "copied", "described", "untouched"], b"old")
+        expected |= dict.fromkeys(["replaced", "fresh//key", "swapped"], b"new")
+        assert {key: read(s3, bucket, key) for key in names(s3, bucket)} == expected
+        assert error_of(lambda: read(s3, bucket, "deleted"))[1] == "NoSuchKey"
+        assert s3.get_object(Bucket=bucket, Key="tagged")["TagCount"] == 1
+        assert s3.head_object(Bucket=bucket, Key="described")["Metadata"] == {"a": "b"}
+
+    check(s3)
+    assert migrate(source, own_server, bucket)["settled"] == len(keys)
+    s3 = without_source(own_server)
+    assert "was read through" in migrate(source, own_server, bucket, code=1)["failures"][0]["why"]
+    check(s3)
+    assert history(s3, bucket, "deleted") == ([b"old", None] if versioned else [])
+
+    (notes,) = (each["Name"] for each in s3.list_buckets()["Buckets"] if each["Name"] != bucket)
+    write_configuration(own_server.configuration, section(source, bucket))
+    own_server.restart()
+    assert [raw(own_server, method, f"/{notes}/deleted").status for method in ("GET", "PUT", "DELETE")] == [403] * 3
+
+
+def test_a_copy_under_way_loses_against_clients(source, switch, own_server):
+    s3 = switch("races", [("replaced", b"slow bytes"), ("deleted", b"slow bytes")])
+
+    def write_meanwhile(method, target, status, body):
+        if body == b"slow bytes":
+            raw(own_server, "PUT" if "replaced" in target else "DELETE", target)
+
+    source.fault = write_meanwhile
+    migrate(source, own_server, "races")
+    assert names(s3, "races") == ["replaced"] and read(s3, "races", "replaced") == b""
+
+
+def test_half_a_history_is_never_shown_and_goes_on_after_a_crash(source, switch, own_server):
+    s3 = switch("half", [("k", b"first"), ("k", None), ("k", b"slow bytes"), ("k", PARTS), ("k", b"newest")], versioned=True)
+    reached, release = source.hold(b"slow bytes")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pool.submit(s3.put_object, Bucket="half", Key="k", Body=b"never")
+        assert reached.wait(60)
+        s3 = make_client(own_server.restart())
+        release.set()
+    assert read(s3, "half", "k") == b"newest" and names(s3, "half") == ["k"]
+    s3.put_object(Bucket="half", Key="k", Body=b"ours")
+    assert history(without_source(own_server), "half", "k") == [b"first", None, b"slow bytes", b"".join(PARTS), b"newest", b"ours"]
+
+
+def test_a_failing_source_is_an_error_and_no_absence(source, switch, own_server):
+    s3 = switch("down", [("there", b"old bytes")])
+    for answer in [(500, b""), (403, b""), (404, b"a proxy's page"), (404, b"<Error><Code>NoSuchBucket</Code></Error>")]:
+        source.fault = lambda *_: answer
+        for method, target in [("GET", "/down/there"), ("HEAD", "/down/absent"), ("GET", "/down")]:
+            assert raw(own_server, method, target).status == 503
+        assert raw(own_server, "PUT", "/down/there", {"If-None-Match": "*"}).status == 503
+        s3.put_object(Bucket="down", Key="here", Body=b"new")
+        assert read(s3, "down", "here") == b"new"
+    source.fault = lambda method, target, status, body: (status, body.replace(b"old bytes", b"bad bytes"))
+    assert "checksum" in migrate(source, own_server, "down", code=1)["failures"][0]["why"]
+    source.fault = None
+    assert read(s3, "down", "there") == b"old bytes"
+
+
+def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, own_cluster):
+    versions = [b"first", PARTS[0][:300_000], b"third"]
+    fill(source, "three", [("k", body) for body in versions], versioned=True)
+    cluster = own_cluster(extra=section(source, "three"))
+    cluster.start()
+    servers = [types.SimpleNamespace(s3_url=f"http://127.0.0.1:{node.s3_port}") for node in cluster.nodes]
+    migrate(source, servers[0], "three", "--no-objects")
+    clients = [make_client(server, retries={"max_attempts": 8}) for server in servers]
+    etag = clients[1].head_object(Bucket="three", Key="k")["ETag"]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for s3 in clients:
+            pool.submit(s3.put_object, Bucket="three", Key="k", Body=b"ours", IfMatch=etag)
+    for body in [b"ours", *versions[::-1]]:
+        newest = clients[2].get_object(Bucket="three", Key="k")
+        assert newest["Body"].read() == body
+        clients[0].delete_object(Bucket="three", Key="k", VersionId=newest["VersionId"])
+    assert error_of(lambda: read(clients[1], "three", "k"))[1] == "NoSuchKey"
