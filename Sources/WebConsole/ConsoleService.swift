@@ -1,7 +1,6 @@
 import AccessPolicy
 package import AdminAPI
 import AdminDocuments
-import Crypto
 package import HTTPServer
 package import Logging
 package import Metadata
@@ -86,13 +85,11 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
         case (.POST, "api/openid/begin"): return .respond(try await leaveForProvider(request))
         case (.POST, "api/openid/finish"): return .respond(try await signInByProvider(request))
         case (.GET, "api/session"): return .respond(try await renew(request))
-        case (_, "api/s3"):
-            let signer = RequestSigner(try await caller(of: request), s3.configuration)
-            return .s3(try answering { () throws(S3Error) in try signer.signed(request, target: query) })
+        case (_, "api/s3"): return .s3(try signed(request, target: query, by: try await caller(of: request)))
         case (.POST, "api/iam"):
-            let signer = RequestSigner(try await caller(of: request), s3.configuration, service: "iam")
-            let hash = SHA256.hash(data: try request.smallBody(upTo: 64 << 10)).hexadecimal
-            return .s3(try answering { () throws(S3Error) in try signer.signed(request, target: "/", payloadHash: hash) })
+            return .s3(
+                try signed(request, target: "/", by: try await caller(of: request), form: try request.smallBody(upTo: 64 << 10))
+            )
         case (.POST, "api/share"): return .respond(try await share(request))
         case (.GET, "api/content"): return .respond(try contentTicket(request, target: query))
         case (.GET, "content"): return .content(try await content(request, ticket: query))
@@ -138,11 +135,10 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
 
     private func content(_ request: HTTPRequest, ticket: String) async throws(AdminError) -> HTTPRequest {
         guard let content: Content = tickets.open(ticket, for: .content, now: now) else { throw .signedOut }
-        let signer = RequestSigner(try await credential(of: content.session), s3.configuration)
         // Whoever has the URL adds nothing to what is signed.
         var request = request
         request.headers = HTTPHeaders(request.headers.filter { !ASCIICase.hasPrefix($0.name, "x-") })
-        return try answering { () throws(S3Error) in try signer.signed(request, target: content.target) }
+        return try signed(request, target: content.target, by: try await credential(of: content.session))
     }
 
     private func share(_ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {
@@ -151,16 +147,13 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
         let (target, host) = (try fields.text("target"), try fields.text("host"))
         let asked = try fields.number("seconds", in: 1...UInt64(s3.configuration.limits.presignedSecondsMax)) ?? 3600
         let seconds = min(Int(asked), (caller.expiresAt ?? .max) - now)
-        let signed = try answering { () throws(S3Error) in
-            try RequestSigner(caller, s3.configuration).presigned(target, host: host, seconds: seconds)
+        let signed: String
+        do throws(S3Error) { signed = try signer(caller).presigned(target, host: host, seconds: seconds) } catch {
+            throw AdminError(error)
         }
         logger.audit(
             "Console link shared", metadata: ["by": "\(caller.arn)", "path": "\(target.prefix(256))", "seconds": "\(seconds)"])
         return HTTPResponse(json: Link(target: signed, seconds: seconds))
-    }
-
-    private func answering<Value>(_ body: () throws(S3Error) -> Value) throws(AdminError) -> Value {
-        do throws(S3Error) { return try body() } catch { throw AdminError(error) }
     }
 }
 

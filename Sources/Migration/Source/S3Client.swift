@@ -110,30 +110,19 @@ package struct S3Client: Sendable {
             "/" + Self.encoded(request.bucket.utf8)
             + (request.key.map { "/" + Self.encoded($0.bytes, keepingSlashes: true) } ?? "")
         let query = Self.encoded(request.query)
-        let time = S3Timestamp(milliseconds: S3ServiceConfiguration.systemClock()).basicISO8601
-        let hash = streamedByteCount == nil ? Hexadecimal.encode(SHA256.hash(data: request.body)).text : "UNSIGNED-PAYLOAD"
+        let hash =
+            streamedByteCount == nil ? Hexadecimal.encode(SHA256.hash(data: request.body)).text : RequestSigner.unsignedPayload
         var fields = request.headers.compactMapValues { $0 }
         // As it was written: a proxy may drop a port that is the default.
         fields["host"] = String(web.url.name.prefix { $0 != "/" })
-        fields["x-amz-date"] = time
-        fields["x-amz-content-sha256"] = hash
         if !request.body.isEmpty { fields["content-md5"] = Base64.encode(Array(Insecure.MD5.hash(data: request.body))) }
-        let sorted = fields.sorted { $0.key < $1.key }
-        let names = sorted.map(\.key).joined(separator: ";")
-        let lines = sorted.map { name, value in
-            let words = Array(value.utf8).split { $0 == 0x20 || $0 == 0x09 }
-            return "\(name):\(Array(words.joined(separator: [0x20])).text)\n"
-        }
-        let canonical = [request.method.rawValue, path, query, lines.joined(), names, hash].joined(separator: "\n")
-        let scope = SigningScope(accessKey: accessKey, date: String(time.prefix(8)), region: region, service: request.service)
-        let signature = SigningKey(secretKey: secretKey, scope: scope)
-            .sign(StringToSign.request(canonicalRequest: Array(canonical.utf8), timestamp: time, scope: scope))
-
-        var headers = HTTPHeaders(sorted.map { ($0.key, $0.value) })
-        headers.add(
-            name: "authorization",
-            value: "AWS4-HMAC-SHA256 Credential=\(accessKey)/\(scope.text), SignedHeaders=\(names), "
-                + "Signature=\(Hexadecimal.encode(signature).text)")
+        var headers = HTTPHeaders(fields.map { ($0.key, $0.value) })
+        let items = request.query.compactMap { name, value in value.map { S3Query.Item(name: name, value: Array($0.utf8)) } }
+        let signer = RequestSigner(
+            accessKey: accessKey, secretKey: secretKey, region: region, service: request.service,
+            nowMilliseconds: S3ServiceConfiguration.systemClock())
+        signer.sign(
+            &headers, method: request.method, path: .asSent(Array(path.utf8)), query: S3Query(items: items), payloadHash: hash)
         headers.add(name: "user-agent", value: "rustfs-metadata")
         if request.method == .PUT || request.method == .POST {
             headers.add(name: "content-length", value: "\(streamedByteCount ?? UInt64(request.body.count))")
