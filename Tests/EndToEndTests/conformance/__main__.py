@@ -15,6 +15,7 @@ from support.cluster import ROOT, Cluster
 from support.server import USERS
 
 PAGE = ROOT / "docs" / "conformance.md"
+SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 HEAD = ("tool", "version", "each writer", "writers", "acknowledged", "lost", "refused (412)", "lost if conditions are ignored")
 
 
@@ -79,7 +80,14 @@ def main(arguments):
         PAGE.write_text(re.sub(r"(^\|.*\n)+", "".join(table), PAGE.read_text(), count=1, flags=re.MULTILINE))
 
 
+def end(number, _):
+    # A second signal would break off the cleanup, and leave writers that wait for each other.
+    for each in SIGNALS:
+        signal.signal(each, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
 if __name__ == "__main__":
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda number, _: sys.exit(128 + number))
+    for number in SIGNALS:
+        signal.signal(number, end)
     main(sys.argv[1:])

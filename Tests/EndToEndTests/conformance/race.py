@@ -35,6 +35,7 @@ def work(answer, directory, scenario, bucket, port, function, *arguments):
     os.setsid()
     os.environ.update(AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}", HOME=tempfile.mkdtemp(dir=directory))
     os.chdir(os.environ["HOME"])
+    os.dup2(os.open(directory / f"{bucket}.log", os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644), 2)
     try:
         answer.send(function(scenario(bucket), *arguments))
     except Exception:
@@ -52,7 +53,7 @@ def race(scenario, bucket, cluster, ports):
         try:
             for job in jobs:
                 ours, theirs = PROCESSES.Pipe(duplex=False)
-                process = PROCESSES.Process(target=work, args=(theirs, cluster.directory, scenario, bucket, *job))
+                process = PROCESSES.Process(target=work, args=(theirs, cluster.directory, scenario, bucket, *job), daemon=True)
                 process.start()
                 theirs.close()
                 processes.append(process)

@@ -149,16 +149,16 @@ class SlateDB(Scenario):
 
         try:
             yield
-        except Error.Closed as error:
-            if error.reason != CloseReason.FENCED:
+        except Exception as error:
+            is_closed = isinstance(error, Error.Closed) and error.reason in (CloseReason.FENCED, CloseReason.CLEAN)
+            # It panics when it finds that its manifest was overwritten.
+            if not is_closed and not self.is_careless:
                 raise
 
     def create(self):
         asyncio.run(self.open().shutdown())
 
     def write(self, number, together):
-        from slatedb.uniffi import Error
-
         database, durable = None, False
         with self.unless_fenced():
             database = self.open()
@@ -168,7 +168,7 @@ class SlateDB(Scenario):
                 put = asyncio.run(database.put(b"%d" % number, b"here"))
                 asyncio.run(put.await_durable())
                 durable = True
-            with contextlib.suppress(Error.Closed):
+            with self.unless_fenced():
                 asyncio.run(database.shutdown())
         return durable
 
