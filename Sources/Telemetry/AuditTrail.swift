@@ -10,17 +10,33 @@ package final class AuditTrail: Sendable {
         package var fields: [String: String]
     }
 
+    /// When it is full, whoever has repeated one thing most loses a line. So nobody can push the others out.
+    private struct Kept {
+        var entries: [(kind: Int, entry: Entry)] = []
+        var counts: [Int: Int] = [:]
+
+        mutating func add(_ entry: Entry) {
+            let kind = [entry.message, entry.fields["by"], entry.fields["action"]].map { Array(($0 ?? "").utf8) }.hashValue
+            entries.append((kind, entry))
+            counts[kind, default: 0] += 1
+            guard entries.count > entryCountMax, let most = counts.values.max(),
+                let oldest = entries.firstIndex(where: { counts[$0.kind] == most })
+            else { return }
+            counts[entries.remove(at: oldest).kind] = most > 1 ? most - 1 : nil
+        }
+    }
+
     package static let entryCountMax = 1000
     /// Of a field: clients choose some of them.
     private static let byteCountMax = 512
     fileprivate static let source = "audit"
 
-    private let kept = Mutex<[Entry]>([])
+    private let kept = Mutex(Kept())
 
     package init() {}
 
     /// The newest first.
-    package var entries: [Entry] { kept.withLock { $0.reversed() } }
+    package var entries: [Entry] { kept.withLock { $0.entries.reversed().map(\.entry) } }
 
     /// Takes what `Logger.audit` writes.
     package var handler: any LogHandler { Handler(trail: self) }
@@ -41,10 +57,7 @@ package final class AuditTrail: Sendable {
                 String(decoding: value.description.utf8.prefix(AuditTrail.byteCountMax), as: UTF8.self)
             }
             let entry = Entry(time: LineLogHandler.wallClock(), message: event.message.description, fields: fields)
-            trail.kept.withLock { kept in
-                if kept.count == AuditTrail.entryCountMax { kept.removeFirst() }
-                kept.append(entry)
-            }
+            trail.kept.withLock { $0.add(entry) }
         }
     }
 }

@@ -180,6 +180,6 @@ extension AdminError {
     fileprivate static let noProvider = AdminError(.notFound, "NotFound", "console.openid is not configured.")
     fileprivate static let publicCredentials = AdminError(
         .forbidden, "PublicCredentials",
-        "These keys are in the documentation, and other machines reach this console. Set RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY."
+        "These keys are in the documentation, so everybody could administer by them. Set RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY."
     )
 }

@@ -4,7 +4,7 @@ package import OpenID
 package struct ConsoleSettings: Sendable {
     /// The address is that of the administration endpoint, which gets all other paths.
     package var sharesAddress = true
-    /// Access keys whose secrets are public, where others than this machine reach the console.
+    /// Access keys whose secrets are public, unless everybody who reaches the console may administer anyway.
     package var barredKeys: Set<String> = []
     /// The ARNs that notifications of buckets may name.
     package var webhooks: [String] = []

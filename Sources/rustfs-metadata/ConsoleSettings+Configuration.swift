@@ -20,7 +20,9 @@ extension ConsoleSettings {
             })
         reservedByteCount = configuration.storage.reservedBytes
         sharesAddress = console.address == nil
-        if !(console.address ?? configuration.admin.address).isLoopback {
+        let admin = configuration.admin
+        let isPrivate = (console.address ?? admin.address).isLoopback && admin.hosts.isEmpty
+        if !isPrivate || admin.token != nil || admin.tls?.clientAuthorityFile != nil {
             barredKeys = Set(
                 ([configuration.s3.root] + configuration.s3.users).filter(\.usesPublicCredentials).map(\.accessKey))
         }

@@ -13,12 +13,15 @@ import requests
 from playwright.sync_api import expect
 
 from support.bulk import put_many
-from support.clients import make_client
+from support.clients import make_client, make_user
 from support.cluster import Cluster, wait_until
 from support.console import SCREENSHOTS, Console, chromium
 from support.provider import CLIENT_SECRET, Provider
 from support.receiver import Receiver
 from support.server import write_configuration
+
+# A browser keeps the machine busy. Neither that nor a crowded disk is to change what the pages say.
+CALM = {"raft": {"election_timeout_ms": 3000}, "storage": {"reserved_bytes": 1 << 20}}
 
 
 @pytest.fixture(scope="module")
@@ -46,7 +49,7 @@ def provider(tmp_path_factory):
 def cluster(workspace, provider):
     receiver = Receiver()
     (workspace / "client.secret").write_text(CLIENT_SECRET)
-    cluster = Cluster(workspace / "console", extra=receiver.configuration + f"""
+    cluster = Cluster(workspace / "console", **CALM, extra=receiver.configuration + f"""
 openid:
   providers: [{{issuer: "{provider.issuer}", client_ids: [console], ca_file: {provider.certificate}}}]
 console:
@@ -208,13 +211,14 @@ def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versione
     console.press("Add tag")
     console.fill(console.card("Tags"), {"Key": "shop", "Value": "corner"})
     console.press("Save")
-    console.sees("Tags saved")
+    console.is_told("Tags saved.")
     assert s3.get_object_tagging(Bucket=versioned, Key="list.txt")["TagSet"] == [{"Key": "shop", "Value": "corner"}]
     console.inspect("object")
     console.press("Compare")
     expect(console.page.locator("del, ins")).to_have_text(["- eggs", "+ tea"])
     console.page.keyboard.press("Escape")
     console.press("Restore")
+    console.answer("Restore")
     console.sees("eggs", console.card("Preview"))
 
     console.follow(versioned)
@@ -228,8 +232,14 @@ def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versione
     console.answer("Rewind")
     assert contents(s3, versioned) == {"list.txt": b"milk\neggs\nbread\n"}
     console.press("Close")
-    console.page.get_by_label("Select list.txt").check()
+    console.page.get_by_label("Show deleted").click()
+    console.page.get_by_label("Select list.txt.locked").check()
+    console.press("Undelete")
+    console.answer("Undelete")
+    assert "list.txt.locked" in contents(s3, versioned)
+    console.page.get_by_label("Select list.txt", exact=True).check()
     console.press("Delete")
+    expect(console.dialog.get_by_role("button", name="Cancel")).to_be_focused()
     console.answer("Delete", {"Delete all versions, for good": True})
     assert [version["Key"] for version in s3.list_object_versions(Bucket=versioned)["Versions"]] == ["list.txt.locked"]
 
@@ -249,7 +259,7 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
         console.fill(console.card(title), fields)
         console.press("Save", console.card(title))
         # The form is then made of what is stored.
-        console.sees(f"{title} saved")
+        console.is_told(f"{title} saved.")
         console.sees(document, console.card(title))
     assert s3.get_bucket_cors(Bucket=bucket)["CORSRules"][0]["AllowedOrigins"] == ["https://a.example"]
     console.press("Allow something")
@@ -265,6 +275,9 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
     console.sees("This bucket is public")
     assert requests.get(f"{node.s3_url}/{bucket}/public/a").text == "open"
     console.inspect("settings")
+    s3.delete_bucket_policy(Bucket=bucket)
+    console.press("Save", console.card("Policy"))
+    console.sees("Somebody has changed this")
     console.press("Discard")
     console.answer("Discard")
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
@@ -278,7 +291,7 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     console.answer("Add", {"Bucket": bucket, "May": "List and read", "Keys that begin with": "dana/"})
     console.answer("Create", {"Name": "folder"})
     console.press("Save")
-    console.sees("Policy saved")
+    console.is_told("Policy saved.")
     console.inspect("policy")
     console.follow("Groups")
     console.press("Create group")
@@ -302,8 +315,7 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
 
     dana = Console(browser)
     dana.sign_in(cluster.nodes[2], keys)
-    dana.fill(dana.page, {"Bucket and folder": f"{bucket}/dana"})
-    dana.press("Open")
+    dana.follow(bucket, "dana/")
     dana.sees("hers")
     console.follow("dana")
     console.press("Switch off")
@@ -319,6 +331,27 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     console.follow("Operations", "Audit trail")
     console.sees("UserName=dana", console.row("DeleteUser"))
     console.inspect("audit")
+
+
+def test_what_is_refused_destroys_nothing(console, node, s3, versioned):
+    keys = make_user(node, "helper", {"NotAction": "iam:DeleteUser"})
+    other = make_client(node, make_user(node, "other", {"Action": "s3:*"}))
+    console.sign_in(node, keys)
+    for name, reason in (("HELPER", "your own rights"), ("other", "not authorized")):
+        console.page.goto(f"{node.console_url}#/user?name={name}")
+        console.sees(f"User {name}")
+        console.press("Delete user")
+        console.press("Delete user", console.dialog)
+        console.sees(reason)
+    other.put_object(Bucket=versioned, Key="k")
+    s3.put_bucket_versioning(Bucket=versioned, VersioningConfiguration={"Status": "Suspended"})
+    s3.delete_object(Bucket=versioned, Key="k")
+    console.page.goto(f"{node.console_url}#/object?bucket={versioned}&key=k")
+    console.press("Restore")
+    console.sees("is lost by that")
+    expect(console.page.get_by_text("Undelete")).to_have_count(0)
+    console.page.goto(f"{node.console_url}#/folder?bucket={versioned}&prefix=k")
+    console.sees("names no folder")
 
 
 def test_a_single_node_tells_of_its_full_disk(console, own_server):
@@ -346,14 +379,14 @@ def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path)
 
 
 def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, tmp_path):
-    cluster = own_cluster().start()
+    cluster = own_cluster(**CALM).start()
     leader = cluster.wait_for_leader()
     node, doomed = (each for each in cluster.nodes if each is not leader)
     s3 = make_client(node)
     s3.create_bucket(Bucket="films")
     console.sign_in(node, page="members")
     console.press("Make leader", console.row(f"Node {doomed.number}"))
-    console.sees(f"Node {doomed.number} leads")
+    console.is_told(f"Node {doomed.number} leads.")
     console.inspect("members")
     console.follow("Overview")
     # A picture needs something to show.
@@ -389,7 +422,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
         console.press(opener)
         console.answer(verb, {"Id of the new node": number, "Its address for peers": f"127.0.0.1:{new.peer_port}"})
         if number == 4:
-            console.sees("All is well")
+            expect(console.page.get_by_text("does not answer")).to_have_count(0)
             console.follow("Operations")
     console.press("Remove", console.row("Node 5"))
     console.answer("Remove")

@@ -1,11 +1,9 @@
 """Whom the console lets do what, whatever its pages offer."""
 
-import json
-
 import pytest
 import requests
 
-from support.clients import make_client
+from support.clients import make_user
 from support.server import ROOT, USERS
 
 
@@ -16,15 +14,6 @@ def sign_in(server, keys=USERS["root"]):
 def session(server, keys=USERS["root"]):
     headers = {"X-Console-Session": sign_in(server, keys).json()["ticket"]}
     return lambda path, method="GET", **options: requests.request(method, f"{server.console_url}api/{path}", headers=headers, **options)
-
-
-def user(server, name, actions, account="root"):
-    iam = make_client(server, account, "iam")
-    iam.create_user(UserName=name)
-    iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=json.dumps(
-        {"Version": "2012-10-17", "Statement": {"Effect": "Allow", **actions, "Resource": "*"}}))
-    key = iam.create_access_key(UserName=name)["AccessKey"]
-    return key["AccessKeyId"], key["SecretAccessKey"]
 
 
 def test_every_page_is_in_the_program_and_guarded(server):
@@ -49,11 +38,11 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
     server = own_server.start()
     for keys, statuses in (
         (USERS["root"], [200, 200, 400, 200]),
-        (user(server, "operator", {"Action": "rustfs:*"}), [200, 200, 400, 403]),
-        (user(server, "watcher", {"Action": "rustfs:ViewCluster"}), [200, 403, 403, 403]),
-        (user(server, "writer", {"Action": ["s3:*", "iam:*"]}), [403, 403, 403, 200]),
+        (make_user(server, "operator", {"Action": "rustfs:*"}), [200, 200, 400, 403]),
+        (make_user(server, "watcher", {"Action": "rustfs:ViewCluster"}), [200, 403, 403, 403]),
+        (make_user(server, "writer", {"Action": ["s3:*", "iam:*"]}), [403, 403, 403, 200]),
         (USERS["alice"], [403, 403, 403, 200]),
-        (user(server, "tenant", {"Action": "*"}, "alice"), [403, 403, 403, 200]),
+        (make_user(server, "tenant", {"Action": "*"}, "alice"), [403, 403, 403, 200]),
     ):
         ask = session(server, keys)
         replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={}), ask("s3?/")]
@@ -89,6 +78,11 @@ def test_an_address_of_its_own_has_the_console_alone_and_refuses_public_keys(own
     assert requests.get(own_server.console_url.replace("console/", "metrics")).url == own_server.console_url
     assert sign_in(own_server).json()["code"] == "PublicCredentials"
     assert sign_in(own_server, USERS["alice"]).ok
+
+
+def test_public_keys_do_not_get_past_a_token(own_server):
+    own_server.environment = {"RUSTFS_ADMIN_TOKEN": "a-token-of-administrators"}
+    assert sign_in(own_server.start()).json()["code"] == "PublicCredentials"
 
 
 def test_it_can_be_switched_off(own_server):

@@ -12,7 +12,11 @@ extension AdminRoute {
 
     /// Begins; how far it is `GET` tells.
     static let restoreSnapshot = AdminRoute(
-        .POST, "/metadata/restores", action: "restore-snapshot", hasBody: true
+        .POST, "/metadata/restores", action: "restore-snapshot", hasBody: true,
+        event: { call, _ in
+            let path = try? RequestFields(call.body, known: ["path"]).text("path")
+            return path.map { AuditEvent(action: "restore-snapshot", target: "file=\($0.prefix(256))", isCommand: true) }
+        }
     ) { call throws(AdminError) in
         let fields = try RequestFields(call.body, known: ["path"])
         return AdminJSON.encode(try await call.snapshots.begin(RestoreRequest(path: try fields.text("path"))))

@@ -24,7 +24,8 @@ extension RewindRequest {
 extension AuditEvent {
     fileprivate init(_ request: RewindRequest) {
         self.init(
-            action: "rewind-bucket", target: "bucket=\(request.bucket.prefix(64)) to=\(request.to.prefix(64))",
+            action: request.perform ? "rewind-bucket" : "plan-rewind",
+            target: "bucket=\(request.bucket.prefix(64)) to=\(request.to.prefix(64))",
             isCommand: request.perform)
     }
 }

@@ -1,5 +1,5 @@
 // Users, their keys, groups and policies, by IAM's API.
-import {all, iam, iamList, record, session, text} from "./api.js";
+import {all, checkUnchanged, iam, iamList, record, session, text, unless} from "./api.js";
 import {policyEditor, rightsOf} from "./policies.js";
 import {
   ask, button, card, code, copyable, dangerButton, field, fill, form, go, h, later, link, note, pagedTable, reload, row, show, table, tabs,
@@ -10,6 +10,7 @@ const pages = [["Users", "users"], ["Groups", "groups"], ["Policies", "policies"
 const head = (tab, title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Access"}, tabs(pages, tab))];
 const nameField = name => field("Name", name, {required: true, hint: "Letters, digits and + = , . @ _ -"});
 const policyChoices = async () => (await iamList("ListPolicies", "Policies")).map(policy => [policy.Arn, policy.PolicyName]);
+const ownName = () => session.arn.includes(":user/") && session.arn.split("/").at(-1).toLowerCase();
 const isReadyMade = arn => arn.startsWith("arn:aws:iam::aws:");
 
 /** IAM cannot search, so that all are read. `kind` is the name of its list. */
@@ -36,9 +37,8 @@ function identities(kind) {
     await iam(`Create${kind}`, who);
     if (PolicyArn) await iam(`Attach${kind}Policy`, {...who, PolicyArn});
   }, {then: (_, values) => go(page, {name: values[nameOf]})});
-  const isUser = session.arn.includes(":user/");
   return [
-    head(`${kind}s`, `${kind}s`, isUser && link("My keys", "user", {name: session.arn.split("/").at(-1)}), button(`Create ${page}`, create, "primary")),
+    head(`${kind}s`, `${kind}s`, ownName() && link("My keys", "user", {name: ownName()}), button(`Create ${page}`, create, "primary")),
     directory(`${kind}s`, nameOf, ["Name.name", "Created.number"], item => [link(item[nameOf], page, {name: item[nameOf]}), time(item.CreateDate)]),
   ];
 }
@@ -78,7 +78,10 @@ function membershipCard(other, who) {
 
 /** IAM deletes only what has nothing left. Inline policies go last: one of them may be what disables a user. */
 const deleteButton = (kind, who, consequence) => dangerButton(`Delete ${kind.toLowerCase()}`, `Delete ${who[`${kind}Name`]}`, consequence, async () => {
-  if (session.arn.includes(":user/") && session.arn.endsWith(`/${who.UserName}`)) throw new Error("You are signed in as this user.");
+  const affected = who.UserName ? [who] : await memberships(who);
+  if (affected.some(each => each.UserName.toLowerCase() === ownName())) throw new Error("That would take your own rights away.");
+  // Whoever may not delete it learns so before anything is taken from it.
+  if (await iam(`Delete${kind}`, who).catch(unless("DeleteConflict"))) return;
   for (const {AccessKeyId} of who.UserName ? await keysOf(who) : []) await iam("DeleteAccessKey", {...who, AccessKeyId});
   for (const pair of await memberships(who)) await iam("RemoveUserFromGroup", pair);
   for (const {PolicyArn} of await attachedPolicies(kind, who)) await iam(`Detach${kind}Policy`, {...who, PolicyArn});
@@ -121,7 +124,8 @@ function keysCard(who) {
       dangerButton("Delete", `Delete ${key.AccessKeyId}`, "Programs and shared links that use it stop working at once.", () => iam("DeleteAccessKey", named)))];
   };
   return card("Keys", button("Create key", create, "primary"), later(async () =>
-    table(["Access key.name", "Description.name.wide", "State", "Expires.wide", "[Actions]"], (await keysOf(who)).map(cells))));
+    table(["Access key.name", "Description.name.wide", "State", "Expires.wide", "[Actions]"], (await keysOf(who)).map(cells),
+      "None. A user needs a key, also to sign in here.")));
 }
 
 export const keyRights = ({key}) => [
@@ -154,18 +158,21 @@ export async function policy({arn}) {
   const oldVersions = async () => (await iamList("ListPolicyVersions", "Versions", named)).filter(version => version.IsDefaultVersion !== "true")
     .map(({VersionId}) => ({...named, VersionId})).sort((left, right) => left.VersionId.slice(1) - right.VersionId.slice(1));
   async function save(values) {
+    checkUnchanged(found.DefaultVersionId, text(await iam("GetPolicy", named), "DefaultVersionId"));
     const create = () => iam("CreatePolicyVersion", {...named, ...values, SetAsDefault: "true"});
-    await create().catch(async error => {
+    const made = await create().catch(async error => {
       // IAM keeps five versions.
       const old = await oldVersions();
       if (error.code !== "LimitExceeded" || old.length < 4) throw error;
       await iam("DeletePolicyVersion", old[0]);
-      await create();
+      return create();
     });
+    found.DefaultVersionId = text(made, "VersionId");
     tell("Policy saved.");
   }
   const remove = dangerButton("Delete policy", `Delete ${found.PolicyName}`, "All its versions are deleted.", async () => {
     if (+found.AttachmentCount || +found.PermissionsBoundaryUsageCount) throw new Error("It is in use. Detach it first.");
+    if (await iam("DeletePolicy", named).catch(unless("DeleteConflict"))) return;
     for (const version of await oldVersions()) await iam("DeletePolicyVersion", version);
     await iam("DeletePolicy", named);
   }, () => go("policies"));

@@ -92,6 +92,13 @@ export const read = async (what, options) => (await s3("GET", what, options)).re
 export const contentURL = async what => (await api("GET", `content?${target(what)}`)).url;
 export const bucketNames = async () => all(await read({}), "Bucket").map(bucket => text(bucket, "Name"));
 export const bucketPolicy = async bucket => (await s3("GET", {bucket, policy: true}).catch(unless("NoSuchBucketPolicy")))?.responseText;
+/** "Enabled", "Suspended", "" (never), or undefined (this user may not know). */
+export const versioningOf = bucket => read({bucket, versioning: true}).then(answer => text(answer, "Status"), unless(403));
+
+/** Settings have no conditional write, and a form may have been open for hours. */
+export function checkUnchanged(shown, stored) {
+  if (shown !== stored) throw new Error("Somebody has changed this since it was shown. Load the page again.");
+}
 
 /** Sends a document, with the checksum that S3 demands of some. */
 export function write(method, what, document) {

@@ -1,4 +1,4 @@
-import {all, read, record, s3, text, write, xml} from "./api.js";
+import {all, read, record, s3, session, text, write, xml} from "./api.js";
 import {ask, button, field, fill, form, go, h, later, link, pagedTable, row, tabs, time} from "./ui.js";
 
 export const versioningDocument = status => xml("VersioningConfiguration", [xml("Status", status)]);
@@ -22,7 +22,8 @@ const listing = prefix => pagedTable(["Name.name", "Created.number"], async mark
   return {rows, next: text(page, "ContinuationToken")};
 }, prefix ? "No name begins so." : "There are no buckets yet.");
 
-const byName = () => form(field("Bucket and folder", "path", {required: true, placeholder: "photos/dana/"}), "Open", ({path}) => {
+const byName = () => form(field("Bucket and folder", "path", {required: true, placeholder: "photos/dana/", value: localStorage[session.arn]}), "Open", ({path}) => {
+  localStorage[session.arn] = path;
   const [bucket, prefix] = path.replace(/\/?$/, "/").split(/\/(.*)/);
   go("folder", {bucket, prefix});
 });

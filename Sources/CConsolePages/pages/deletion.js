@@ -1,15 +1,21 @@
 // Deleting objects and folders: exactly the keys that were counted and shown.
-import {all, list, listVersions, read, record, s3, text, unless, write, xml} from "./api.js";
+import {all, list, listVersions, record, s3, versioningOf, write, xml} from "./api.js";
 import {ask, bytes, counted, field, fill, h, later, number, reload, sum, table, tell} from "./ui.js";
 
 /** They are kept in the browser's memory. */
 const countMax = 100000;
 const shownCountMax = 8;
+const batchCount = 500;
+
+const sample = found => [
+  table(["Key.name"], found.slice(0, shownCountMax).map(entry => [entry.key]), ""),
+  found.length > shownCountMax && h("p.quiet", `and ${number(found.length - shownCountMax)} more`),
+  found.length >= countMax && h("p.warning", "There may be more. Do it again for the rest."),
+];
 
 /** `entries` are those of `list`. */
 export async function askToDelete(bucket, entries, then = reload) {
-  const versioning = await read({bucket, versioning: true}).catch(unless(403));
-  const status = text(versioning, "Status");
+  const status = await versioningOf(bucket);
   const place = h("div");
   let plan, work;
 
@@ -23,10 +29,9 @@ export async function askToDelete(bucket, entries, then = reload) {
       plan = found;
       return [
         h("p", h("strong", `${counted(found.length, versions ? "version" : "object")}, ${bytes(sum(found, entry => entry.size))}. `),
-          status === "Enabled" && !versions ? "Their versions stay, and can be brought back." : `This ${versioning ? "cannot" : "may not"} be undone.`),
-        found.length >= countMax && h("p.warning", "There may be more. Delete again for the rest."),
-        table(["Key.name", "Size.number"], found.slice(0, shownCountMax).map(entry => [entry.key, bytes(entry.size)]), ""),
-        found.length > shownCountMax && h("p.quiet", `and ${number(found.length - shownCountMax)} more`),
+          status === "Enabled" && !versions ? "Their versions stay, and can be brought back." :
+            `This cannot be undone${status === undefined ? ", unless the bucket keeps versions" : ""}.`),
+        sample(found),
       ];
     }));
   }
@@ -36,15 +41,25 @@ export async function askToDelete(bucket, entries, then = reload) {
     if (!plan) throw new Error("It is not known yet what would be deleted.");
     const [doomed, {signal}] = [plan, work];
     let done = 0;
-    for (; done < doomed.length && !signal.aborted; done = Math.min(done + 500, doomed.length)) {
+    for (; done < doomed.length && !signal.aborted; done = Math.min(done + batchCount, doomed.length)) {
       Object.assign(bar, {hidden: false, max: doomed.length, value: done});
-      await remove(bucket, doomed.slice(done, done + 500));
+      await remove(bucket, doomed.slice(done, done + batchCount));
     }
     tell(`${number(done)} of ${number(doomed.length)} deleted.`);
   }, {isDangerous: true, then}).addEventListener("close", () => work.abort());
 }
 
-async function find(bucket, entries, versions, signal) {
+/** Where versioning is suspended a marker has the id "null", and so has the next object that somebody writes. */
+export const canUndelete = entry => entry.isLatest && entry.isDeleted && entry.versionId !== "null";
+
+export async function askToUndelete(bucket, entries) {
+  const markers = await find(bucket, entries, true, undefined, canUndelete);
+  ask(`Undelete ${counted(markers.length, "object")}`, sample(markers), "Undelete", async () => {
+    for (let done = 0; done < markers.length; done += batchCount) await remove(bucket, markers.slice(done, done + batchCount));
+  });
+}
+
+async function find(bucket, entries, versions, signal, isWanted = () => true) {
   const found = [];
   for (const {key, size, isFolder, isDeleted} of entries) {
     if (!isFolder && !versions) {
@@ -53,7 +68,7 @@ async function find(bucket, entries, versions, signal) {
     }
     for (let marker = {}; marker && found.length < countMax;) {
       const page = await (isFolder ? list({bucket, prefix: key, versions}, marker, signal) : listVersions(bucket, key, marker, signal));
-      found.push(...page.entries);
+      found.push(...page.entries.filter(isWanted));
       marker = page.next;
     }
   }

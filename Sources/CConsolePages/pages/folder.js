@@ -1,21 +1,24 @@
 // One folder of a bucket, now or as it was. It reads one page at a time, so that its size does not matter.
-import {list, s3, session} from "./api.js";
+import {list, s3, session, unless} from "./api.js";
 import {bucketHead} from "./buckets.js";
-import {askToDelete} from "./deletion.js";
+import {askToDelete, askToUndelete} from "./deletion.js";
 import {askToRewind} from "./rewind.js";
 import {ask, button, bytes, field, fill, go, h, later, link, note, pagedTable, row, tell, time} from "./ui.js";
 import {droppedFiles, upload} from "./uploads.js";
 
 export function folder({bucket, prefix = "", at, deleted}, signal) {
+  // A link must not have the heading of one folder or time, and act on others.
+  if (/[^/]$/.test(prefix) || (at && new Date(at).toJSON() !== at)) throw new Error("This address names no folder, or no time.");
   const place = h("div.card");
   const chosen = new Set();
   const title = "Name begins with";
   const search = h("input.grow", {type: "search", placeholder: title, "aria-label": title, oninput: () => refresh()});
   const remove = button("Delete", () => askToDelete(bucket, [...chosen]), "danger");
+  const undelete = button("Undelete", () => askToUndelete(bucket, [...chosen]));
 
   function choose(entry, isChosen) {
     chosen[isChosen ? "add" : "delete"](entry);
-    remove.disabled = !chosen.size;
+    remove.disabled = undelete.disabled = !chosen.size;
   }
   function cells(entry) {
     const name = entry.key.slice(prefix.length);
@@ -26,11 +29,11 @@ export function folder({bucket, prefix = "", at, deleted}, signal) {
   function refresh() {
     const query = {bucket, prefix: prefix + search.value, delimiter: "/", count: 100, at, versions: deleted};
     chosen.clear();
-    remove.disabled = true;
+    remove.disabled = undelete.disabled = true;
     return fill(place, later(() => pagedTable(["[Select].tick", "Name.name", "Size.number", "Modified.number.wide"], async marker => {
       const {entries, next} = await list(query, marker, signal);
       return {rows: entries.filter(entry => entry.isFolder || (entry.isLatest && entry.key !== prefix)).map(cells), next};
-    }, at || search.value ? "Nothing is here." : "Nothing is here yet. Drop files or folders on this page.")));
+    }, search.value ? "No name begins so. Capitals count." : at ? "Nothing was here." : "Nothing is here yet. Drop files or folders on this page.")));
   }
   const selectAll = () => place.querySelectorAll(place.querySelector("input:not(:checked)") ? "input:not(:checked)" : "input").forEach(tick => tick.click());
 
@@ -47,7 +50,7 @@ export function folder({bucket, prefix = "", at, deleted}, signal) {
     row(
       picker("Upload files", {multiple: true}, bucket, prefix, "primary"), picker("Upload folder", {webkitdirectory: true}, bucket, prefix),
       button("New folder", () => createFolder(bucket, prefix)), button("Look back", () => lookBack(bucket, prefix)),
-      button("Select all shown", selectAll), remove),
+      button("Select all shown", selectAll), deleted && undelete, remove),
     row(search, field("Show deleted", "deleted", {type: "checkbox", checked: !!deleted, onchange: () => go("folder", {bucket, prefix, deleted: !deleted})})),
     refresh(),
   ];
@@ -73,8 +76,10 @@ function takeDrops(take, signal) {
 }
 
 const createFolder = (bucket, prefix) => ask("New folder", field("Name", "name", {required: true}), "Create", async ({name}) => {
-  const key = prefix + name.replace(/\/*$/, "/");
-  await s3("PUT", {bucket, key});
+  const parts = name.split("/").map(part => part.trim()).filter(Boolean);
+  if (!parts.length || parts.some(part => /^\.\.?$/.test(part))) throw new Error("Other programs could not open a folder of that name.");
+  const key = `${prefix}${parts.join("/")}/`;
+  await s3("PUT", {bucket, key}, {headers: {"If-None-Match": "*"}}).catch(unless(412));
   return key;
 }, {then: key => go("folder", {bucket, prefix: key})});
 

@@ -1,10 +1,10 @@
 // One object: what it is, a look at it, its tags and its versions.
-import {api, contentURL, escaped, listVersions, s3, session, target, unless} from "./api.js";
+import {api, contentURL, escaped, listVersions, s3, session, target, unless, versioningOf} from "./api.js";
 import {bucketHead} from "./buckets.js";
-import {askToDelete} from "./deletion.js";
+import {askToDelete, canUndelete} from "./deletion.js";
 import {settingCard, tags} from "./settings.js";
 import {
-  ask, button, bytes, card, code, copyable, dangerButton, facts, field, go, h, later, link, note, pagedTable, row, show, table, tell, time,
+  ask, button, bytes, card, code, copyable, dangerButton, facts, field, go, h, later, link, note, pagedTable, row, show, table, time,
 } from "./ui.js";
 
 const textBytesMax = 256000;
@@ -54,7 +54,10 @@ const share = what => ask("Share by a link", [
 ], "Make link", async ({seconds}) => {
   const {host, origin} = new URL(session.endpoint.replace("{host}", location.hostname));
   const signed = await api("POST", "share", {target: target(what), host, seconds: +seconds});
-  return [copyable("Link", origin + signed.target), h("p", `It ends at ${time(Date.now() + signed.seconds * 1000)}.`)];
+  return [
+    copyable("Link", origin + signed.target), h("p", `It ends at ${time(Date.now() + signed.seconds * 1000)}.`),
+    /^(localhost|127\.|\[::1])/.test(host) && h("p.warning", "It works only on the machine of the node. For others, set s3.address and console.s3_url."),
+  ];
 }, {then: content => show("The link", content)});
 
 /** The beginning of the object; null: it is no text. */
@@ -86,14 +89,15 @@ function versions(bucket, key) {
     const forget = dangerButton("Delete for good", "Delete this version", `The version of ${time(entry.modified)} cannot be brought back.`, () => s3("DELETE", what), current);
     const when = time(entry.modified) + (entry.isLatest ? " (current)" : "");
     if (entry.isDeleted) {
-      return [when, entry.versionId, "deleted", row(entry.isLatest ? button("Undelete", () => s3("DELETE", what).then(current), "primary") : forget)];
+      return [when, entry.versionId, "deleted", row(canUndelete(entry) && button("Undelete", () => s3("DELETE", what).then(current), "primary"))];
     }
     newest ??= what;
-    const restore = async () => {
-      await s3("PUT", {bucket, key}, {headers: {"x-amz-copy-source": target(what)}});
-      tell("A copy of that version is the current one.");
-      current();
-    };
+    async function restore() {
+      const isDangerous = await versioningOf(bucket) !== "Enabled";
+      const rest = isDangerous ? "What was written while versioning is suspended is lost by that." : "All other versions stay.";
+      ask("Restore this version", h("p", `A copy of it becomes the current one. ${rest}`), "Restore",
+        () => s3("PUT", {bucket, key}, {headers: {"x-amz-copy-source": target(what)}}), {isDangerous, then: current});
+    }
     return [link(when, "object", {bucket, key, version: entry.versionId}), entry.versionId, bytes(entry.size), row(
       what !== newest && button("Compare", () => show("Changes since that version", later(() => compare(what, newest)))),
       !entry.isLatest && button("Restore", restore), forget)];

@@ -6,6 +6,12 @@ const pages = [["Members", "members"], ["Snapshots", "snapshots"], ["Audit trail
 const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];
 export const toneOf = status => ({healthy: "good", lagging: "warning"})[status] ?? "bad";
 
+/** How many more of these members may fail; below zero they are no quorum. */
+export function spareCount(nodes) {
+  const voters = nodes.filter(node => node.role !== "learner");
+  return voters.filter(node => toneOf(node.status) !== "bad").length - Math.floor(voters.length / 2) - 1;
+}
+
 /** Calls `draw` with the node's state each second. Returns an element that tells when the node does not answer. */
 function follow(signal, draw) {
   const place = h("div.stack");
@@ -25,7 +31,7 @@ export async function members(_, signal) {
     replaceButton(node, status, "Replace"),
     dangerButton(
       "Remove", `Remove node ${node.id}`,
-      `${counted(status.nodes.length - 1, "node")} will be left. This one stops, and cannot come back with its data.`,
+      `It stops, and cannot come back with its data. ${outlook(spareCount(status.nodes.filter(other => other !== node)))}`,
       () => admin("DELETE", `/metadata/nodes/${node.id}`)))];
   function draw({cluster}) {
     const {operation, nodes} = (status = cluster);
@@ -37,6 +43,9 @@ export async function members(_, signal) {
   const add = button("Add node", () => askForNode("Add a node", "Add", "/metadata/nodes", status), "primary");
   return [head("Members", button("Compare states", verify), add), follow(signal, draw), place];
 }
+
+const outlook = spare => (spare < 0 ? "Too few of the others are alive for that."
+  : spare ? `Then ${counted(spare, "node")} may fail.` : "Then the cluster stops if one more node fails.");
 
 async function verify() {
   const {verdict, index, nodes} = await admin("POST", "/metadata/verify", {});
@@ -69,23 +78,24 @@ export async function snapshots(_, signal) {
     update(restored, progress(restore, "Restored"));
   }
   draw(node);
-  const pathField = () => field("File", "path", {required: true, pattern: "/.+", hint: "An absolute path on the machine of this node"});
+  const pathField = () => field("File", "path", {required: true, pattern: "/.+", hint: "On the machine of this node, such as /var/lib/rustfs-metadata/monday.snap"});
   const create = form([
     pathField(), field("With objects above 128 KiB", "data", {type: "checkbox", checked: true}),
   ], "Create snapshot", async ({path, data}) => update(written, progress(await admin("POST", "/metadata/snapshots", {path, with_data: !!data}), "Written")));
   const restore = form(pathField(), "Restore", ({path}) => ask("Restore a snapshot", [
     h("p", `All buckets, objects and users become those of ${path}. What was written since is lost.`),
+    h("p", "The file is verified first. This tells when it was made, and what it has:"), code(`rustfs-admin metadata snapshot inspect --path ${path}`),
     field("Type “restore”", "word", {required: true, pattern: "restore"}),
   ], "Restore", () => admin("POST", "/metadata/restores", {path})), {isDangerous: true});
   return [head("Snapshots"), follow(signal, draw), h(
-    "div.columns", card("Create", null, h("p.quiet", "Requests go on meanwhile."), create, written),
+    "div.columns", card("Create", null, h("p.quiet", "A backup of everything. Copy it to another machine. Keep the master key or the cluster's secret, too: the keys of users need it."), create, written),
     card("Restore", null, node.cluster ? [h("p.quiet", "It replaces the state of the whole cluster."), restore, restored]
       : [h("p", "A single node is restored into an empty directory, while it is stopped:"), code("rustfs-metadata restore --help")]))];
 }
 
 function progress(work, doneWord) {
   if (work?.state === "failed") return note("bad", `Failed: ${work.path}`, h("p", work.error));
-  if (work?.state === "done") return note("good", `${doneWord}: ${work.path}`);
+  if (work?.state === "done") return note("good", `${doneWord}: ${work.path}`, work.index && h("p", bytes(work.bytes_done)));
   return work && [
     h("p", `${work.path}: ${work.phase ?? "writing"}, ${bytes(work.bytes_done)}`),
     h("progress", {"aria-label": work.path, ...work.bytes_total && {max: work.bytes_total, value: work.bytes_done}}),
@@ -101,7 +111,7 @@ export async function audit() {
   const find = part => fill(place, table(["Time", "What", "Who.name", "Details.name.quiet"], rows.filter(cells => cells.join(" ").toLowerCase().includes(part.toLowerCase()))));
   return [
     head("Audit trail", button("Refresh", reload)),
-    h("p.quiet", "The last 1,000 events at this node since it started. Its log has the earlier ones, and each node has its own."),
+    h("p.quiet", "Up to 1,000 events at this node since it started. Its log has the earlier ones, and each node has its own."),
     h("input", {type: "search", placeholder: "Find", "aria-label": "Find", oninput: event => find(event.target.value)}), find(""),
   ];
 }

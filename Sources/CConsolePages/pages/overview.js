@@ -1,6 +1,6 @@
 // The cluster as this node sees it, what is wrong with it, and the last hour.
 import {overview, session} from "./api.js";
-import {replaceButton, toneOf} from "./operations.js";
+import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
 
 const perSecond = value => `${number(value)}/s`;
@@ -33,8 +33,7 @@ export async function cluster(_, signal) {
 }
 
 function allIsWell(status) {
-  const voters = status?.nodes.filter(node => node.role !== "learner").length ?? 1;
-  const spare = Math.floor((voters - 1) / 2);
+  const spare = status && spareCount(status.nodes);
   return note("good", `All is well. ${spare ? `The cluster goes on if ${counted(spare, "node fails", "nodes fail")}.` : "With three nodes, one may fail."}`);
 }
 
@@ -42,9 +41,12 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   const guide = page => h("small", `More in docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
-    yield note("bad", "The cluster has no leader", h("p", "Nothing can be written until a majority of the nodes run and reach each other."), guide("lose-the-quorum"));
+    yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes run and reach each other."), guide("lose-the-quorum"));
   } else if (not_ready) {
     yield note("bad", "This node serves no requests", h("p", `The reason: ${not_ready}.`), readLog());
+  }
+  if (status?.leader_id && status.nodes.some(node => toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
+    yield note("warning", "The cluster works, but stops if one more node fails");
   }
   for (const node of status?.nodes ?? []) {
     const replace = session.may_administer && status.leader_id && row(replaceButton(node, status, `Replace node ${node.id}`));
@@ -79,8 +81,8 @@ function nodes({node: {cluster: status, not_ready}, disk_free_bytes}) {
   if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
-    node.applied_index !== undefined && ["Applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
-    node.bodies_missing !== undefined && ["Bodies", node.bodies_missing ? `${number(node.bodies_missing)} on their way (${bytes(node.bodies_missing_bytes)})` : "all there"],
+    node.applied_index !== undefined && ["Log applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
+    node.bodies_missing !== undefined && toneOf(node.status) !== "bad" && ["Large objects", node.bodies_missing ? `${number(node.bodies_missing)} on their way (${bytes(node.bodies_missing_bytes)})` : "all there"],
     space(node.disk_free_bytes),
   ]);
   return [true, false].map(leads => status.nodes.filter(node => (node.id === status.leader_id) === leads))

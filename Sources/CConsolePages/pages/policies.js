@@ -4,9 +4,13 @@ import {ask, button, field, fill, form, h, later, row, show, table} from "./ui.j
 
 const grants = {
   "Read": ["s3:GetObject"],
-  "List and read": ["s3:ListBucket", "s3:GetObject"],
+  "List and read": ["s3:ListBucket", "s3:GetObject", "s3:GetObjectTagging"],
   "Write": ["s3:PutObject", "s3:AbortMultipartUpload"],
-  "List, read, write and delete": ["s3:ListBucket", "s3:GetObject", "s3:PutObject", "s3:AbortMultipartUpload", "s3:DeleteObject"],
+  // Old versions can be read and copied back, but not deleted.
+  "List, read, write and delete": [
+    "s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging", "s3:GetObjectVersionTagging",
+    "s3:PutObject", "s3:PutObjectTagging", "s3:AbortMultipartUpload", "s3:DeleteObject", "s3:DeleteObjectTagging",
+  ],
 };
 const pretty = value => JSON.stringify(value, null, 2);
 const userChoices = async () => (await iamList("ListUsers", "Users").catch(unless(403)) ?? []).map(user => [user.Arn, user.UserName]);
@@ -15,8 +19,10 @@ const userChoices = async () => (await iamList("ListUsers", "Users").catch(unles
 export function policyEditor(stored, bucket) {
   const editor = field("Document", "PolicyDocument", {rows: 12, required: !bucket, value: stored && pretty(JSON.parse(stored))});
   const add = async () => ask("Allow something", [
-    bucket ? field("Who", "who", {options: [...await userChoices(), ["*", "Everybody, also without a key"]]}) : field("Bucket", "bucket", {required: true}),
-    field("May", "grant", {options: Object.keys(grants)}), field("Keys that begin with", "prefix", {hint: "Empty: the whole bucket"}),
+    bucket ? field("Who", "who", {options: [...await userChoices(), ["*", "Everybody, also without a key"]]})
+      : field("Bucket", "bucket", {required: true, options: await bucketNames().catch(unless(403))}),
+    field("May", "grant", {options: Object.keys(grants)}), field("Keys that begin with", "prefix", {hint: "Such as dana/. Empty: the whole bucket"}),
+    !bucket && field("Also see the names of all buckets, and of what is at the top of this one", "browses", {type: "checkbox", checked: true}),
   ], "Add", values => {
     const policy = JSON.parse(editor.control.value.trim() || '{"Version": "2012-10-17"}');
     editor.control.value = pretty({...policy, Statement: [policy.Statement ?? [], statements({bucket, ...values})].flat()});
@@ -24,11 +30,16 @@ export function policyEditor(stored, bucket) {
   return Object.assign(h("div.stack", row(button("Allow something", add)), editor), {control: editor.control});
 }
 
-function statements({who, bucket, grant, prefix}) {
-  const head = {Effect: "Allow", Principal: who && {AWS: who}};
-  const onObjects = {...head, Action: grants[grant].filter(action => action !== "s3:ListBucket"), Resource: `arn:aws:s3:::${bucket}/${prefix}*`};
-  const listing = {...head, Action: "s3:ListBucket", Resource: `arn:aws:s3:::${bucket}`, Condition: prefix ? {StringLike: {"s3:prefix": `${prefix}*`}} : undefined};
-  return grants[grant].includes("s3:ListBucket") ? [onObjects, listing] : [onObjects];
+function statements({who, bucket, grant, prefix, browses}) {
+  const allow = (Action, path, Condition) => ({Effect: "Allow", Principal: who && {AWS: who}, Action, Resource: `arn:aws:s3:::${path}`, Condition});
+  const listings = grants[grant].filter(action => action.startsWith("s3:List"));
+  return [
+    allow(grants[grant].filter(action => !listings.includes(action)), `${bucket}/${prefix}*`),
+    listings.length && allow(listings, bucket, prefix ? {StringLike: {"s3:prefix": `${prefix}*`}} : undefined),
+    listings.includes("s3:ListBucketVersions") && allow("s3:GetBucketVersioning", bucket),
+    browses && allow("s3:ListAllMyBuckets", "*"),
+    browses && allow("s3:ListBucket", bucket, {StringEqualsIfExists: {"s3:prefix": ""}, StringEquals: {"s3:delimiter": "/"}}),
+  ].filter(Boolean);
 }
 
 /** IAM simulates no caller without a policy: this one allows nothing that is asked. */
@@ -58,7 +69,7 @@ const inBucket = (who, bucket, key, ResourcePolicy) => [
 
 /** A form that answers at once, and again when it is sent. */
 function inquiry(choice, answer) {
-  const key = field("Object", "key", {required: true, value: "example.txt"});
+  const key = field("Object", "key", {required: true, value: "example.txt", hint: "With its folder, such as dana/example.txt"});
   const place = h("div");
   const run = () => fill(place, later(async () => verdicts(await Promise.all(await answer(choice.control.value, key.control.value)))));
   choice.control.addEventListener("change", run);

@@ -1,13 +1,14 @@
 // The way back to what a folder was (docs/operations/rewind.md).
 import {admin} from "./api.js";
-import {ask, code, counted, fill, go, h, later, number, show, table, time} from "./ui.js";
+import {address, ask, button, counted, fill, h, later, number, reload, row, show, table, time} from "./ui.js";
 
 const outcomes = {
   bring_back: "Brought back", replace: "Replaced by the old version", remove: "Removed",
   written_meanwhile: "Left: written meanwhile", unknown: "Left: its past is unknown",
 };
 
-export function askToRewind(bucket, prefix, to) {
+/** `to` is a time or an index of the log. */
+export function askToRewind(bucket, prefix, to, when = time(to)) {
   const progress = h("p.quiet");
   let index, isPlanned, isLeft;
 
@@ -27,14 +28,18 @@ export function askToRewind(bucket, prefix, to) {
     const rows = Object.entries(found).map(([outcome, kind]) => [outcomes[outcome], number(kind.count), kind.keys.join("\n")]);
     return [after && h("p.warning", "It was broken off. Rewind again for the rest."), table(["What", "Keys.number", "Such as.name"], rows, "Everything is as it was then.")];
   }
-  const quoted = `'${prefix.replaceAll("'", "'\\''")}'`;
-  ask(`Rewind ${bucket}/${prefix} to ${time(to)}`, [
+  ask(`Rewind ${bucket}/${prefix} to ${when}`, [
     h("p", "Old versions come back as new ones. No version is deleted."), later(() => walk(false)), progress,
   ], "Rewind", () => {
     if (!isPlanned) throw new Error("It is not known yet what would change.");
     return walk(true);
   }, {then(report) {
-    show("Rewound", report, h("p", "This undoes it:"), code(`rustfs-admin bucket rewind --bucket ${bucket} --prefix ${quoted} --to ${index} --yes`))
-      .addEventListener("close", () => go("folder", {bucket, prefix}));
+    // The page behind it is the present from now on.
+    history.pushState(null, "", address("folder", {bucket, prefix}));
+    reload();
+    const done = show("Rewound", report, row(button("Undo", () => {
+      done.close();
+      askToRewind(bucket, prefix, `${index}`, "before the last rewind");
+    })));
   }}).addEventListener("close", () => (isLeft = true));
 }

@@ -3,7 +3,7 @@
 // A setting has a `title`, what it is `about`, and the `resource` of S3 that keeps it. Its document is a list of rules:
 // `parse` makes them of the stored one, `fields` are the form of one, and `document` writes all (nothing: it is deleted).
 // `item` names a rule where there can be several. A new setting is one more of these in `forms`.
-import {all, bucketPolicy, keyText, read, record, s3, session, text, unless, write, xml} from "./api.js";
+import {all, checkUnchanged, keyText, read, record, s3, session, text, unless, write, xml} from "./api.js";
 import {bucketHead, versioningDocument} from "./buckets.js";
 import {checkBucketPolicy, policyEditor} from "./policies.js";
 import {button, card, code, dangerButton, field, fill, form, go, h, later, pagedTable, row, tell, time} from "./ui.js";
@@ -68,14 +68,20 @@ export const settings = ({bucket}) => [
     "Delete bucket", `Delete ${bucket}`, "It must be empty, also of old versions. Its settings go with it.", () => s3("DELETE", {bucket}), () => go("buckets"))),
 ];
 
-const save = (what, document) => (document ? write("PUT", what, document) : s3("DELETE", what));
+const load = what => s3("GET", what).catch(unless(404));
+
+/** `shown` is what `load` gave for the form. */
+async function save(what, document, shown) {
+  checkUnchanged(shown?.responseText, (await load(what))?.responseText);
+  await (document ? write("PUT", what, document) : s3("DELETE", what));
+}
 
 /** `owner` is a bucket or an object. */
 export function settingCard(setting, owner) {
   const what = {...owner, [setting.resource]: true};
   const place = h("div");
   async function editor() {
-    const stored = await read(what).catch(unless(404));
+    const stored = await load(what);
     const [list, shown] = [h("div.stack"), code()];
     // What has no field, such as an id, stays as it is.
     const document = () => setting.document([...list.children].map(set =>
@@ -87,12 +93,12 @@ export function settingCard(setting, owner) {
       list.append(Object.assign(set, {rule}));
       return fields[0].control;
     }
-    if (stored) setting.parse(stored).forEach(add);
+    if (stored) setting.parse(stored.responseXML).forEach(add);
     const before = document();
     const others = setting.item && button(`Add ${setting.item.toLowerCase()}`, () => changed(add({}).focus()));
     return h("div.columns", form([h("p.quiet", setting.about), list], "Save", async () => {
       if (document() === before) return tell("Nothing has changed.");
-      await save(what, document());
+      await save(what, document(), stored);
       fill(place, await editor()).querySelector(".primary").focus();
       tell(`${setting.title} saved.`);
     }, {others}), changed());
@@ -101,14 +107,17 @@ export function settingCard(setting, owner) {
 }
 
 async function policy(bucket) {
-  const editor = policyEditor(await bucketPolicy(bucket), bucket);
+  const what = {bucket, policy: true};
+  let stored = await load(what);
+  const editor = policyEditor(stored?.responseText, bucket);
   const warning = h("p.warning");
   const judge = async () => {
     const status = await read({bucket, policyStatus: true}).catch(unless(403, 404));
     return fill(warning, text(status, "IsPublic").toLowerCase() === "true" && "This bucket is public: its policy lets in people without a key.");
   };
   return form([await judge(), editor], "Save", async ({PolicyDocument}) => {
-    await save({bucket, policy: true}, PolicyDocument.trim());
+    await save(what, PolicyDocument.trim(), stored);
+    stored = await load(what);
     await judge();
     tell("Policy saved.");
   }, {others: button("Check what it allows", () => checkBucketPolicy(bucket, editor.control.value.trim()))});

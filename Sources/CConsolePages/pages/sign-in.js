@@ -9,7 +9,7 @@ export async function signIn() {
     form([
       field("Access key", "access_key", {required: true, autofocus: true, autocomplete: "username"}),
       field("Secret key", "secret_key", {required: true, type: "password", autocomplete: "current-password"}),
-    ], "Sign in", async keys => setSession(await api("POST", "sign-in", keys))),
+    ], "Sign in", async keys => setSession(await api("POST", "sign-in", {access_key: keys.access_key.trim(), secret_key: keys.secret_key.trim()}))),
     provider && button(`Continue with ${provider}`, leaveForProvider),
     !isSecureContext && h("p.warning", "This connection is not encrypted: others on the network can read your keys."));
 }

@@ -45,7 +45,8 @@ export const card = (title, actions, ...children) =>
 export const note = (tone, title, ...children) => h(`div.card.note.${tone}`, h("strong", title), children);
 export const code = (...text) => h("pre", {tabindex: 0}, text);
 export const facts = pairs => h("dl", pairs.filter(pair => pair?.[1]).map(([name, value]) => [h("dt", name), h("dd", value)]));
-export const failure = error => h("p.bad", {role: "alert"}, error.message);
+export const failure = error => (error.code === "AccessDenied"
+  ? h("p.quiet", {title: error.message}, "Your policies do not allow you to see this.") : h("p.bad", {role: "alert"}, error.message));
 
 /** A part of a page that loads by itself, so that what is denied does not take the rest with it. */
 export function later(make) {
@@ -88,7 +89,7 @@ export async function pagedTable(columns, load, empty) {
   return [shown, more];
 }
 
-/** Bad news stay until they are dismissed, or another page is opened. */
+/** Bad news stays until it is dismissed, or another page is opened. */
 export function tell(text, tone = "good") {
   const notice = note(tone, text, tone === "bad" && row(button("Dismiss", () => notice.remove())));
   fill(document.getElementById("notices"), notice);
@@ -140,7 +141,11 @@ export function form(content, verb, submit, {isDangerous, others} = {}) {
 }
 
 function dialog(title, content) {
-  const box = h("dialog", {"aria-label": title, onclose: () => box.remove()});
+  const box = h("dialog", {"aria-label": title, onclose() {
+    box.remove();
+    // The button that opened it may have gone.
+    if (document.activeElement === document.body) document.querySelector("main").focus({preventScroll: true});
+  }});
   document.body.append(fill(box, h("div.stack", h("h2", title), content(() => box.close()))));
   box.showModal();
   return box;
@@ -154,7 +159,7 @@ export const ask = (title, content, verb, submit, {isDangerous, then = reload} =
     const result = await submit(values);
     close();
     then(result, values);
-  }, {isDangerous, others: button("Cancel", close)}));
+  }, {isDangerous, others: Object.assign(button("Cancel", close), {autofocus: !!isDangerous})}));
 
 /** A button for what cannot be undone. */
 export const dangerButton = (verb, title, text, submit, then) =>

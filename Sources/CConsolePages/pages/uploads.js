@@ -55,9 +55,10 @@ class Upload {
       } catch (error) {
         if (signal.aborted) return;
         if (error.code === "NoSuchUpload") [this.uploadId, this.etags] = [undefined, []];
+        const exists = failures ? "It exists, perhaps from a try that got no answer." : "It exists already.";
         if (this.etags.length > before) failures = 0;
         if ((error.status === 0 || error.status >= 500) && failures < 4) await sleep(500 << failures);
-        else [this.state, this.problem] = error.status === 412 ? ["exists", "It exists already."] : ["failed", error.message];
+        else [this.state, this.problem] = error.status === 412 ? ["exists", exists] : ["failed", error.message];
       }
     }
   }
@@ -94,9 +95,15 @@ function complete(begun, etags, options) {
 /** `files` are [path, File]. Nothing is replaced unless the user says so. */
 export function upload(bucket, prefix, files) {
   const added = files.map(([path, file]) => new Upload(bucket, prefix + path, file));
-  uploads = uploads.every(each => each.isOver) ? added : uploads.concat(added);
+  clearIfOver();
+  uploads = uploads.concat(added);
   waiting = waiting.concat(added);
   advance();
+}
+
+function clearIfOver() {
+  if (uploads.every(each => each.isOver)) uploads = [];
+  drawSoon();
 }
 
 function advance() {
@@ -137,7 +144,7 @@ const forAll = [
   ["Replace all", ["exists"], each => each.resume()],
   ["Cancel all", ["waiting", "running", "paused", "failed", "exists"], each => each.cancel()],
 ].map(([title, states, act]) => ({states, control: button(title, () => Promise.all(inState(...states).map(act)))}));
-const close = button("Close", () => upload("", "", []));
+const close = button("Close", clearIfOver);
 const [summary, total, lines] = [h("strong.grow"), h("progress", {"aria-label": "All uploads"}), h("div.stack")];
 const panel = fill(document.getElementById("uploads"), h("div.card", row(summary, forAll.map(each => each.control), close), total, lines));
 let timer;
@@ -169,4 +176,5 @@ function line(each) {
   return each.line;
 }
 
+addEventListener("hashchange", clearIfOver);
 addEventListener("beforeunload", event => uploads.some(each => !each.isOver) && event.preventDefault());

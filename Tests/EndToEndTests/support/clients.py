@@ -3,6 +3,7 @@
 import datetime
 import hashlib
 import http.client
+import json
 import socket
 import urllib.parse
 
@@ -29,6 +30,16 @@ def make_client(server, user="root", service="s3", **options):
         service, endpoint_url=server.s3_url, region_name=REGION, aws_access_key_id=access_key,
         aws_secret_access_key=secret_key, config=botocore.client.Config(**settings),
     )
+
+
+def make_user(server, name, actions, account="root"):
+    """The keys of a new user who may do these actions everywhere."""
+    iam = make_client(server, account, "iam")
+    iam.create_user(UserName=name)
+    iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": {"Effect": "Allow", **actions, "Resource": "*"}}))
+    key = iam.create_access_key(UserName=name)["AccessKey"]
+    return key["AccessKeyId"], key["SecretAccessKey"]
 
 
 class Reply:

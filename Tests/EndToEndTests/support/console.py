@@ -7,12 +7,26 @@ import shutil
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect, sync_playwright
 
+from support.cluster import wait_until
 from support.server import USERS
 
 SCREENSHOTS = os.environ.get("RUSTFS_SCREENSHOTS")
 DESKTOP, PHONE = {"width": 1280, "height": 800}, {"width": 375, "height": 740}
 PATIENCE_MS = 60_000
 expect.set_options(timeout=PATIENCE_MS)
+# Notices go after some seconds, however busy the machine is.
+KEEP_NOTICES = """
+window.notices = [];
+new MutationObserver(changes => changes.forEach(change => change.target.id === "notices" && notices.push(change.target.textContent)))
+  .observe(document, {childList: true, subtree: true});
+"""
+# A hidden page is not redrawn. What has left the page all the same has no styles to judge.
+JUDGE = """async () => {
+  Object.defineProperty(document, "hidden", {value: true, configurable: true});
+  const {violations} = await axe.run({resultTypes: ["violations"], preload: false, elementRef: true});
+  delete document.hidden;
+  return violations.flatMap(rule => rule.nodes.filter(node => node.element.isConnected).map(node => `${rule.help}: ${node.html}`));
+}"""
 
 
 @contextlib.contextmanager
@@ -28,6 +42,7 @@ class Console:
         # The certificate is that of the tests' identity provider.
         self.context = browser.new_context(viewport=DESKTOP, ignore_https_errors=True, timezone_id="Asia/Kolkata")
         self.context.set_default_timeout(PATIENCE_MS)
+        self.context.add_init_script(KEEP_NOTICES)
         self.page = self.context.new_page()
         self.dialog = self.page.get_by_role("dialog")
         self.errors = []
@@ -86,6 +101,9 @@ class Console:
     def sees(self, text, within=None):
         expect(within or self.page.locator("body")).to_contain_text(text, use_inner_text=True)
 
+    def is_told(self, notice):
+        wait_until(lambda: notice in self.page.evaluate("notices"), PATIENCE_MS / 1000, lambda: self.page.evaluate("notices"))
+
     def inspect(self, name):
         """By axe-core, dark on a phone and light on a desktop. Nothing is wider than the screen."""
         self.settle()
@@ -96,6 +114,5 @@ class Console:
                 self.page.screenshot(path=f"{SCREENSHOTS}/{name}-{device}.png", full_page=not self.dialog.count(), caret="initial")
             if not self.page.evaluate("'axe' in window"):
                 self.page.evaluate(Axe().axe_script)
-            found = self.page.evaluate("axe.run({resultTypes: ['violations'], preload: false}).then(result => result.violations)")
-            assert not [(rule["help"], [node["html"] for node in rule["nodes"]]) for rule in found], (name, device)
+            assert self.page.evaluate(JUDGE) == [], (name, device)
             assert self.page.evaluate("document.documentElement.scrollWidth <= innerWidth"), (name, device)
