@@ -150,6 +150,47 @@ def test_users_of_minio_keep_their_keys_and_get_no_more_rights(source, server, t
     assert answers("ben", "ben-secret-1") == [403] * 3
 
 
+def edit(export, name, change):
+    entries = json.loads((export / f"{name}.json").read_text())
+    change(entries)
+    (export / f"{name}.json").write_text(json.dumps(entries))
+
+
+def test_what_minio_denies_is_denied_for_versions_and_under_any_name(source, server, tmp_path):
+    fill(source, "denied", [("ann", b"1"), ("open", b"1")])
+    export = shutil.copytree(EXPORT, tmp_path / "export")
+    statements = [
+        {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]},
+        {"Effect": "Deny", "Action": ["s3:GetObject", "s3:Del*Object"], "Resource": ["arn:aws:s3:::denied/${aws:userid}"]},
+    ]
+    edit(export, "policies", lambda policies: policies["photos"].update(Statement=statements))
+    failed = failures(migrate(source, server, "denied", "--minio-iam", export, code=1))
+    keys = {"access_key": "ann", "secret_key": "ann-secret-1"}
+    for key, expected in [("ann", [403, 403]), ("open", [200, 204])]:
+        assert [raw(server, method, f"/denied/{key}?versionId=null", **keys).status for method in ("GET", "DELETE")] == expected
+    assert set(failed) == {"key rootservice", "key annnarrow"}
+
+
+@pytest.mark.parametrize("file, entry", [("user_mappings", "ann"), ("svcaccts", "annservice")])
+def test_rights_that_the_source_has_taken_back_are_reported(source, server, tmp_path, file, entry):
+    bucket, export = f"revoked-{entry}", shutil.copytree(EXPORT, tmp_path / "export")
+    fill(source, bucket, [])
+    source.s3.put_bucket_policy(Bucket=bucket, Policy=policy(f"{bucket}/*", Principal={"AWS": ["*"]}))
+    migrate(source, server, bucket, "--minio-iam", export, code=1)
+    source.s3.delete_bucket_policy(Bucket=bucket)
+    edit(export, file, lambda entries: entries.pop(entry))
+    edit(export, "users", lambda users: users.pop("ben"))
+    report = migrate(source, server, bucket, "--minio-iam", export, code=1)
+    assert "user ann" in failures(report)
+    assert {"user ben", f"{bucket}?policy"} <= {each["what"] for each in report["remarks"]}
+
+
+def test_the_page_of_a_proxy_does_not_pass_for_a_bucket_without_versions(source, server):
+    fill(source, "proxied", [("k", b"1"), ("k", b"2")], versioned=True)
+    source.fault = lambda method, target, *_: "?versioning" in target and (404, b"404 page not found")
+    assert list(failures(migrate(source, server, "proxied", code=1))) == ["proxied"]
+
+
 def test_exit_codes_tell_what_is_wrong(source, server, s3, tmp_path):
     command = arguments(source, server, "absent")
     run = rustfs_admin(*command)

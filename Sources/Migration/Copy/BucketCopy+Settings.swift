@@ -34,8 +34,11 @@ extension BucketCopy {
     func copySettings(of bucket: String, isInUse: Bool) async {
         for name in Self.copiedSettings {
             await log.attempt("\(bucket)?\(name)") {
-                guard let theirs = try await source.setting(name, of: bucket) else { return }
                 let ours = try await target.setting(name, of: bucket)
+                guard let theirs = try await source.setting(name, of: bucket) else {
+                    if ours != nil, name == "policy" { log.remark("\(bucket)?policy", "it is only here, and stays") }
+                    return
+                }
                 if ours == nil, !isInUse {
                     try await target.send(.init(method: .PUT, bucket: bucket, query: [name: ""], body: theirs))
                 } else if ours.map(Self.meaning) != Self.meaning(of: theirs) {
@@ -74,6 +77,8 @@ extension S3Client {
             let document = try await send(.init(bucket: bucket, query: [name: ""])).body
             return document.isEmpty ? nil : document
         } catch let error as MigrationError where [404, 405, 501].contains(error.status) && error.code != "NoSuchBucket" {
+            // The page of a proxy that has lost its server says nothing about the bucket.
+            if error.status == 404, error.code.isEmpty { throw error }
             return nil
         }
     }

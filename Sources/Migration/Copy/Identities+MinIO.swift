@@ -65,6 +65,11 @@ extension Identities {
         guard users[id] == nil, policies[boundary] == nil, let document = try PolicyText.text(ofMinIO: policy) else {
             return log.fail("key \(id)", "its own policy cannot be taken")
         }
+        // Under another name it would escape what is denied to its parent, and get the folder of that name.
+        let inherited = parent.policies.union(parent.groups.flatMap { groups[$0]?.policies ?? [] }).compactMap { policies[$0] }
+        guard !(inherited + [document]).contains(where: { $0.lowercased().contains("aws:username") }) else {
+            return log.fail("key \(id)", "it has its own policy, and its rights depend on the name of its user")
+        }
         (parent.keys, parent.boundary) = ([key], boundary)
         users[id] = parent
         policies[boundary] = document

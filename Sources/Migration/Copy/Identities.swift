@@ -12,6 +12,12 @@ package struct Identities: Sendable {
         var groups: Set<String> = []
         var keys: [Key] = []
         var isMigrated = false
+
+        /// Whether adding to it can give it just the rights of the other one.
+        func isPart(of other: Identity) -> Bool {
+            policies.isSubset(of: other.policies) && groups.isSubset(of: other.groups) && boundary == other.boundary
+                && inlinePolicies.allSatisfy { other.inlinePolicies[$0].map(PolicyText.meaning) == PolicyText.meaning(of: $1) }
+        }
     }
 
     struct Key {
@@ -119,8 +125,7 @@ package struct Identities: Sendable {
         for (name, group) in groups.sorted(by: { $0.key < $1.key }) {
             await log.attempt("group \(name)") {
                 if let ours = here.groups[name] {
-                    guard ours.policies.isSubset(of: group.policies),
-                        ours.inlinePolicies.keys.allSatisfy(group.inlinePolicies.keys.contains),
+                    guard ours.isPart(of: group),
                         here.users.values.allSatisfy({ $0.isMigrated || !$0.groups.contains(name) })
                     else { throw Self.nameTaken }
                 }
@@ -153,8 +158,16 @@ package struct Identities: Sendable {
                             "UpdateAccessKey", ["UserName": name, "AccessKeyId": key.id, "Status": "Inactive"])
                     }
                 }
+                // IAM's API gives no keys, so those here were made by hand.
+                let surplus = Set(keys.compactMap { $0.value("AccessKeyId") }).subtracting(user.keys.map(\.id))
+                guard here.users[name]?.isPart(of: user) != false, user.keys.isEmpty || surplus.isEmpty else {
+                    throw MigrationError("it has rights or keys here that it does not have at the source, which stay")
+                }
                 log.count { $0.users += 1 }
             }
+        }
+        for name in here.users.filter(\.value.isMigrated).keys.sorted() where users[name] == nil {
+            log.remark("user \(name)", "an earlier run made it and the source does not have it: it stays, with its keys")
         }
     }
 
