@@ -7,7 +7,7 @@ import pytest
 
 from support.clients import error_of, make_client, raw
 from support.migration import PARTS, fill, history, migrate, policy, read, running_source, source  # noqa: F401
-from support.server import write_configuration
+from support.server import wait_for, write_configuration
 from support.source import KEYS
 
 
@@ -21,9 +21,9 @@ def switch(source, own_server):
 
     def start(bucket, writes, **options):
         fill(source, bucket, writes, **options)
-        write_configuration(own_server.configuration, section(source, bucket))
         migrate(source, own_server.start(), bucket, "--no-objects")
-        return make_client(own_server)
+        write_configuration(own_server.configuration, section(source, bucket))
+        return make_client(own_server.restart())
 
     return start
 
@@ -58,6 +58,38 @@ def test_reads_come_from_the_source_by_our_rules(source, switch, own_server):
     condition = {"StringEquals": {"s3:ExistingObjectTag/open": "yes"}}
     s3.put_bucket_policy(Bucket="reads", Policy=policy("reads/*", Principal="*", Condition=condition))
     assert [raw(own_server, "GET", f"/reads/{key}", sign=False).status for key in ("tagged", "empty")] == [200, 403]
+
+
+def test_nobody_gets_a_bucket_of_the_source_by_making_one_of_its_name(source, own_server):
+    fill(source, "unmade", [("k", b"secret")])
+    write_configuration(own_server.configuration, section(source, "unmade"))
+    assert raw(own_server.start(), "PUT", "/unmade", user="alice").status == 501
+    assert raw(own_server, "GET", "/unmade/k", user="alice").code == "NoSuchBucket"
+
+
+def test_no_other_spelling_of_a_key_reads_it(source, switch, own_server):
+    s3 = switch("alias", [("secret", b"hidden"), ("folder/", b"")])
+    source.requests.clear()
+    for key in ("/secret", "./secret", "../alias/secret", "a%5C..%5Csecret", "secret/", "folder__XLDIR__"):
+        assert raw(own_server, "GET", f"/alias/{key}").code == "NoSuchKey"
+    assert not [target for _, target in source.requests if target.startswith("/alias/")]
+    assert read(s3, "alias", "folder/") == b""
+
+
+def test_a_key_that_the_node_does_not_find_is_not_given_up(source, switch, own_server):
+    switch("missed", [("k", b"old")])
+    source.fault = lambda method, target, *_: target == "/missed/k" and (404, b"<Error><Code>NoSuchKey</Code></Error>")
+    assert "does not find" in migrate(source, own_server, "missed", code=1)["failures"][0]["why"]
+    source.fault = None
+    migrate(source, own_server, "missed")
+    assert read(without_source(own_server), "missed", "k") == b"old"
+
+
+def test_a_write_finds_a_key_that_the_source_serves_and_does_not_list(source, switch):
+    s3 = switch("unlisted", [("a/b", b"old"), ("a", b"")], versioned=True)
+    source.fault = lambda method, target, *_: "versions=" in target and (200, b"<ListVersionsResult/>")
+    assert error_of(lambda: s3.put_object(Bucket="unlisted", Key="a/b", Body=b"new", IfNoneMatch="*"))[0] == 412
+    assert read(s3, "unlisted", "a/b") == b"old"
 
 
 def test_listings_have_both_sides_and_nothing_that_was_deleted(switch):
@@ -152,11 +184,11 @@ def test_a_failing_source_is_an_error_and_no_absence(source, switch, own_server)
 def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, own_cluster):
     versions = [b"first", PARTS[0][:300_000], b"third"]
     fill(source, "three", [("k", body) for body in versions], versioned=True)
-    cluster = own_cluster(extra=section(source, "three"))
+    cluster = own_cluster(extra=section(source, "three") + "bootstrap:\n  buckets: [{name: three, versioning: true}]\n")
     cluster.start()
     servers = [types.SimpleNamespace(s3_url=f"http://127.0.0.1:{node.s3_port}") for node in cluster.nodes]
-    migrate(source, servers[0], "three", "--no-objects")
     clients = [make_client(server, retries={"max_attempts": 8}) for server in servers]
+    wait_for(lambda: clients[0].list_buckets()["Buckets"] and clients[0].get_bucket_versioning(Bucket="three").get("Status"), 120)
     etag = clients[1].head_object(Bucket="three", Key="k")["ETag"]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for s3 in clients:

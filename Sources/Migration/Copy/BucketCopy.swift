@@ -116,7 +116,9 @@ package final class BucketCopy: Sendable {
         do {
             try await target.send(
                 .init(bucket: bucket, key: key, query: ["tagging": "", "versionId": "null"], seconds: 6 * 3600))
-        } catch let error as MigrationError where ["NoSuchKey", "NoSuchVersion", "MethodNotAllowed"].contains(error.code) {}
+        } catch let error as MigrationError where error.code == "NoSuchKey" {
+            throw MigrationError("the node does not find it at the server that it reads through")
+        } catch let error as MigrationError where ["NoSuchVersion", "MethodNotAllowed"].contains(error.code) {}
         log.count { $0.settled += 1 }
     }
 

@@ -58,7 +58,7 @@ struct ReadThroughBucket<Engine: MetadataEngine>: Sendable {
         }
     }
 
-    /// Gives up what the source has of a key without versions, which the caller deletes.
+    /// Gives up what the source has of a key: nothing, or an object without versions that the caller deletes.
     func forget(_ key: ObjectKey, by caller: BucketReference) async throws(MetadataError) {
         guard try await note(key) == .untouched else { return }
         do {
@@ -70,6 +70,7 @@ struct ReadThroughBucket<Engine: MetadataEngine>: Sendable {
 
     /// Copies what is missing of a key. Other nodes may do the same: each version is taken by the one that comes first.
     /// - Parameter unchecked: called for a version that has no checksum at the source.
+    /// - Throws: `.noSuchKey` if neither side has it. That leaves no note: a reader could ask for any number of such keys.
     func settle(_ key: ObjectKey, unchecked: () -> Void) async throws {
         while case let note = try await note(key, read: .linearizable), note != .settled {
             do { return try await settle(key, from: note, unchecked) } catch let error as MetadataError
@@ -81,15 +82,16 @@ struct ReadThroughBucket<Engine: MetadataEngine>: Sendable {
     private func settle(_ key: ObjectKey, from note: KeyNote, _ unchecked: () -> Void) async throws {
         var step = EngineTarget(bucket: self, key: key, old: note, new: .settled)
         if note == .untouched, try await isHere(key) { return try await step.commit(nil) }
-        guard info.versioning == .enabled else {
+        let history = info.versioning == .enabled ? try await source.history(of: key, in: info.name) : []
+        // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
+        if history.isEmpty {
             guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
+                if note == .untouched { throw MetadataError(.noSuchKey) }
                 return try await step.commit(nil)
             }
             if try await !object.copy(to: step) { unchecked() }
             return
         }
-        let history = try await source.history(of: key, in: info.name)
-        if history.isEmpty { return try await step.commit(nil) }
         // The newest one in any case, even if the source has lost versions since the first ones were taken.
         for index in min(Int(clamping: note.etag.low), history.count - 1)..<history.count {
             step.new = index == history.count - 1 ? .settled : .partial(UInt64(index + 1))

@@ -4,7 +4,7 @@ package import StoredBodies
 /// What the engine below does, once it is prepared for or found possible.
 extension ReadThroughEngine {
     package func createBucket(_ request: CreateBucket) async throws(MetadataError) {
-        try refuseNotes(request.name)
+        try await refuseCreating(request.name)
         try await base.createBucket(request)
     }
 

@@ -43,6 +43,14 @@ package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
         if bucket.hasPrefix(KeyNote.bucketPrefix) { throw MetadataError(.accessDenied) }
     }
 
+    /// Whoever made such a bucket would own it, and read the source's with the keys of the service.
+    func refuseCreating(_ bucket: String) async throws(MetadataError) {
+        do { _ = try await open(BucketReference(name: bucket, requiredOwner: nil)) } catch {
+            guard error.code == .noSuchBucket else { throw error }
+            throw MetadataError(.notImplemented, "A bucket must be made before it is read through from another server.")
+        }
+    }
+
     private func isReadThrough(_ bucket: BucketReference) throws(MetadataError) -> Bool {
         try refuseNotes(bucket.name)
         return buckets.contains(bucket.name)
@@ -177,7 +185,11 @@ package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
             .changeAccess, .trimChanges, .setCursor, .abandonBodies:
             keys = []
         }
-        for key in keys { try await settle(key, in: bucket) }
+        for key in keys {
+            do { try await settle(key, in: bucket) } catch let error as MetadataError where error.code == .noSuchKey {
+                try await bucket.forget(key, by: bucket.reference)
+            }
+        }
     }
 
     package func putObject(

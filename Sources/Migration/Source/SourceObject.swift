@@ -72,6 +72,13 @@ struct SourceObject: Sendable {
 
     /// The newest version; nil: the server says that there is none.
     static func find(_ client: S3Client, bucket: String, key: ObjectKey) async throws -> SourceObject? {
+        // Rights and deletions are those of the key that was asked for, so no other one must answer for it.
+        if key.mayNameAnother {
+            // Asked for one key, MinIO looks the prefix up as an object, and repeats it.
+            var listing = SourceListing(
+                client, bucket: bucket, withVersions: false, query: ["prefix": key.description, "max-keys": "2"])
+            guard try await listing.nextKey() == key else { return nil }
+        }
         do { return try await SourceObject(client, bucket: bucket, key: key, version: nil) } catch let error as MigrationError
             where error.code == "NoSuchKey" || error.isImpossibleKey
         {
@@ -169,6 +176,15 @@ struct SourceObject: Sendable {
             end += count
         }
         return end == size ? parts : nil
+    }
+}
+
+extension ObjectKey {
+    /// To a server that takes keys for paths. MinIO answers for `/a` with `a`, and for `a__XLDIR__` with `a/`.
+    fileprivate var mayNameAnother: Bool {
+        let steps = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        return steps.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } } || bytes.contains(UInt8(ascii: "\\"))
+            || bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
     }
 }
 
