@@ -8,7 +8,7 @@ extension MetadataService {
         answer(
             context,
             UnaryCall(request: { S3Request(.createBucket, by: $0, bucket: message.bucket) }) { request throws(S3Error) in
-                try BucketName.validate(request.bucket)
+                try BucketName.validate(new: request.bucket)
                 let documents = try await s3.operations.documentsOfNewBucket(request)
                 try await request.answering { () async throws(MetadataError) in
                     try await engine.createBucket(

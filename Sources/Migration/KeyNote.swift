@@ -13,7 +13,7 @@ enum KeyNote: Equatable {
     /// The source does not count any more.
     case settled
 
-    static let bucketPrefix = "rustfs-read-through-"
+    static let bucketPrefix = BucketName.notesPrefix
 
     /// The bucket's id follows, so that one that is made anew has no old notes.
     static func bucketPrefix(for bucket: String) -> String {

@@ -181,6 +181,10 @@ def test_a_failing_source_is_an_error_and_no_absence(source, switch, own_server)
     assert read(s3, "down", "there") == b"old bytes"
 
 
+def test_nobody_takes_the_name_of_the_notes_beforehand(alice):
+    assert error_of(lambda: alice.create_bucket(Bucket="rustfs-read-through-0-1"))[1] == "InvalidBucketName"
+
+
 def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, own_cluster):
     versions = [b"first", PARTS[0][:300_000], b"third"]
     fill(source, "three", [("k", body) for body in versions], versioned=True)
@@ -191,8 +195,9 @@ def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, 
     wait_for(lambda: clients[0].list_buckets()["Buckets"] and clients[0].get_bucket_versioning(Bucket="three").get("Status"), 120)
     etag = clients[1].head_object(Bucket="three", Key="k")["ETag"]
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        for s3 in clients:
-            pool.submit(s3.put_object, Bucket="three", Key="k", Body=b"ours", IfMatch=etag)
+        swaps = [pool.submit(s3.put_object, Bucket="three", Key="k", Body=b"ours", IfMatch=etag) for s3 in clients]
+    # The winner is refused too, if it had to repeat its request.
+    assert sum(swap.exception() is None for swap in swaps) <= 1
     for body in [b"ours", *versions[::-1]]:
         newest = clients[2].get_object(Bucket="three", Key="k")
         assert newest["Body"].read() == body

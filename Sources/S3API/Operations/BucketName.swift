@@ -18,6 +18,15 @@ package enum BucketName {
         if let fault = fault(of: name) { throw .invalidBucketName(name, fault) }
     }
 
+    /// Of the buckets in which read-through keeps its notes. Clients delete them afterwards, and make none.
+    package static let notesPrefix = "rustfs-read-through-"
+
+    /// - Throws: `InvalidBucketName`.
+    package static func validate(new name: String) throws(S3Error) {
+        try validate(name)
+        if name.hasPrefix(notesPrefix) { throw .invalidBucketName(name, .reserved) }
+    }
+
     /// Nil: the name is valid.
     package static func fault(of name: String) -> Fault? {
         let bytes = name.utf8.span

@@ -5,7 +5,7 @@ import NIOHTTP1
 extension S3Operations {
     /// CreateBucket. Creating again what one owns is `BucketAlreadyOwnedByYou`, except in us-east-1, where S3 answers 200.
     package func createBucket(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try BucketName.validate(request.bucket)
+        try BucketName.validate(new: request.bucket)
         let documents = try await documentsOfNewBucket(request)
         let location = try await requestedLocation(request)
         do throws(MetadataError) {
