@@ -1,5 +1,6 @@
 """Starts, watches, kills and restarts the real server."""
 
+import contextlib
 import os
 import pathlib
 import queue
@@ -145,8 +146,10 @@ class Server:
         """Processor time of the threads that all connections share."""
         nanoseconds = 0
         for task in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir():
-            if (task / "comm").read_text().startswith("NIO-ELT-"):
-                nanoseconds += int((task / "schedstat").read_text().split()[0])
+            # Idle threads of pools end at any time.
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if (task / "comm").read_text().startswith("NIO-ELT-"):
+                    nanoseconds += int((task / "schedstat").read_text().split()[0])
         return nanoseconds / 1e9
 
     def open_descriptors(self):
