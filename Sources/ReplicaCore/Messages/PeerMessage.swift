@@ -57,11 +57,12 @@ package enum PeerMessage: Hashable, Sendable {
 
     package var lane: Lane {
         switch self {
-        case .raft(_, .append(let request)): request.entries.isEmpty ? .control : .log
+        // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
+        // forward leaves in one write with the entries, and `progress` means nothing before it.
+        case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
         case .raft: .control
-        case .forward: .log
         case .snapshotChunk: .snapshot
-        case .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status,
+        case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
             .control
         }

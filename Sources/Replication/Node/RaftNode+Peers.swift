@@ -8,7 +8,7 @@ import ReplicaCore
 /// The wire: envelopes to frames and back.
 extension RaftNode: PeerTransportDelegate {
     func send(_ envelope: PeerEnvelope) {
-        for envelope in notices.pass(envelope, isAwaited: isAwaited, last: replica.local.core.lastIndex) { write(envelope) }
+        deferred.pass(envelope, isAwaited: isAwaited, last: replica.local.core.lastIndex, send: write)
     }
 
     /// To the connection, which sends it when the transport is flushed.

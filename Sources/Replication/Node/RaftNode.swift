@@ -95,7 +95,7 @@ package final class RaftNode: @unchecked Sendable {
     var stopReason: StopReason?
     /// Peers that have turned this node away as one that was removed, since it had a leader.
     var removers: Set<UInt64> = []
-    var notices = CommitNotices()
+    var deferred = DeferredMessages()
     private var proposals: [UInt64: @Sendable (ProposalOutcome) -> Void] = [:]
     private var reads: [UInt64: @Sendable (ReadOutcome) -> Void] = [:]
     private var commands: [UInt64: CheckedContinuation<CommandOutcome, Never>] = [:]
@@ -344,7 +344,7 @@ package final class RaftNode: @unchecked Sendable {
 
     private func tick() {
         lag.tick(at: BootClock.now, last: replica.local.core.lastIndex.rawValue)
-        for envelope in notices.takeAll() { write(envelope) }
+        for envelope in deferred.takeAll() { write(envelope) }
         handle(.tick)
         drain()
     }
