@@ -60,13 +60,11 @@ package final class InMemoryStore: KeyValueStore {
                     cursor.next()
                 }
             }
-            for (index, writes) in transaction.overlay.families.enumerated() {
-                writes.forEach { key, value in
-                    if let value {
-                        state.committed[index].put(value, for: key)
-                    } else {
-                        state.committed[index].remove(key)
-                    }
+            transaction.overlay.forEach { index, key, value in
+                if let value {
+                    state.committed[index].put(value, for: key)
+                } else {
+                    state.committed[index].remove(key)
                 }
             }
             if durability == .synced { state.durable = state.committed }

@@ -120,9 +120,7 @@ package protocol KeyValueTransaction: KeyValueReader {
     /// Deletes what the store has in `lowerBound ..< upperBound` when the transaction is committed, but not what the transaction writes there.
     /// It does not see that when it reads.
     func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily)
-    /// Bytes gathered so far, for bounding a batch.
-    var byteCount: Int { get }
-    /// All that is gathered so far, to come back to. It takes no longer for many writes than for few.
+    /// All that is gathered so far, to come back to. Its time depends only on the writes since the last one.
     var savepoint: TransactionSavepoint { get }
     func rollBack(to savepoint: TransactionSavepoint)
 }

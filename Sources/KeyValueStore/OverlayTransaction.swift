@@ -18,8 +18,6 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         self.base = base
     }
 
-    package var byteCount: Int { overlay.byteCount }
-
     package func put(_ value: [UInt8], for key: [UInt8], in family: ColumnFamily) {
         overlay.record(value, for: key, in: family)
     }
@@ -36,7 +34,10 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         overlay.deletedRanges.append(TransactionOverlay.DeletedRange(family: family, lowerBound, upperBound))
     }
 
-    package var savepoint: TransactionSavepoint { TransactionSavepoint(overlay: overlay) }
+    package var savepoint: TransactionSavepoint {
+        overlay.sort()
+        return TransactionSavepoint(overlay: overlay)
+    }
 
     package func rollBack(to savepoint: TransactionSavepoint) { overlay = savepoint.overlay }
 

@@ -14,15 +14,13 @@ extension RocksDBDatabase {
                 }
             }
         }
-        for (index, writes) in overlay.families.enumerated() {
+        overlay.forEach { index, key, value in
             let family = unsafe families[index]
-            writes.forEach { key, value in
-                unsafe key.withCBytes { keyStart, keyCount in
-                    if let value {
-                        unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
-                    } else {
-                        unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)
-                    }
+            unsafe key.withCBytes { keyStart, keyCount in
+                if let value {
+                    unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
+                } else {
+                    unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)
                 }
             }
         }

@@ -83,7 +83,7 @@ extension SortedBytesMap {
 
         mutating func put(_ value: Value, for key: [UInt8]) -> (old: Value?, split: (separator: [UInt8], right: Node)?) {
             if isLeaf {
-                // Most batches have a few records in each family: to grow from one to these would take five allocations.
+                // To grow from one record to a full leaf would take five allocations.
                 if keys.isEmpty {
                     keys.reserveCapacity(Node.capacity + 1)
                     values.reserveCapacity(Node.capacity + 1)

@@ -149,7 +149,8 @@ package struct ObjectAttributes: Hashable, Sendable {
 extension ObjectAttributes {
     /// As records and operations have them: the user's, and the access control list, if there is one, as a field without a name.
     var storedFields: [MetadataField] {
-        accessControlList.isEmpty ? userMetadata : userMetadata + [MetadataField(name: "", value: accessControlList)]
+        guard let list = self[.accessControlList] else { return userMetadata }
+        return userMetadata + [MetadataField(name: "", value: list)]
     }
 
     /// - Returns: whether the field can follow those that were added before.

@@ -41,8 +41,9 @@ extension PeerTransport {
         }
     }
 
+    /// A busy lane alternates between small and large frames. One that does not fit takes several reads, and a copy.
     private static let receiveAllocator = AdaptiveRecvByteBufferAllocator(
-        minimum: 4 << 10, initial: 16 << 10, maximum: 256 << 10)
+        minimum: 32 << 10, initial: 32 << 10, maximum: 256 << 10)
 
     struct TurnedAway: Error {}
 

@@ -170,8 +170,6 @@ package struct RaftCore: Sendable {
             ready.softState = softState
         }
         guard !ready.isEmpty else { return nil }
-        let taken = ready
-        ready = Ready()
-        return taken
+        return exchange(&ready, with: Ready())
     }
 }

@@ -18,8 +18,9 @@ package struct Ready: Sendable {
     package init() {}
 
     package var isEmpty: Bool {
-        messages.isEmpty && append == nil && apply.isEmpty && fetches.isEmpty && reads.isEmpty && failedReads == nil
-            && softState == nil
+        // `== nil` would copy them.
+        guard case nil = append, case nil = softState else { return false }
+        return messages.isEmpty && apply.isEmpty && fetches.isEmpty && reads.isEmpty && failedReads == nil
     }
 }
 

@@ -99,9 +99,9 @@ package struct BytesReader {
     }
 
     /// What is left.
-    mutating func readRest() -> [UInt8] {
+    mutating func readRest() -> ArraySlice<UInt8> {
         defer { offset = end }
-        return offset == 0 ? bytes : Array(bytes[offset..<end])
+        return bytes[offset..<end]
     }
 
     mutating func readVersion(_ expected: UInt8) throws(DecodingFault) {
@@ -241,8 +241,10 @@ extension [UInt8] {
 
     /// A length in 32 bits, then the bytes.
     mutating func appendBlob(_ bytes: [UInt8]) {
-        appendLittleEndian(UInt32(bytes.count))
-        append(contentsOf: bytes)
+        append(addingCapacity: 4 + bytes.count) { room in
+            room.appendLittleEndian(UInt32(bytes.count))
+            room.append(copying: bytes.span)
+        }
     }
 }
 

@@ -67,16 +67,22 @@ extension ContractCase {
         }
     }
 
-    func byteCount(_ harness: some KeyValueStoreHarness) throws {
+    func rewriting(_ harness: some KeyValueStoreHarness) throws {
         let store = try harness.open(families: ContractFamilies.all)
         let transaction = store.makeTransaction()
-        try expectEqual(transaction.byteCount, 0, "an empty transaction")
-        transaction.put(Array(repeating: 0, count: 1_000), for: [1], in: first)
-        let one = transaction.byteCount
-        try expectEqual((1_000...2_000).contains(one), true, "after 1,000 bytes: \(one)")
-        transaction.put(Array(repeating: 0, count: 1_000), for: [1], in: second)
-        let two = transaction.byteCount
-        try expectEqual((2_000...4_000).contains(two), true, "after 2,000 bytes: \(two)")
+        for count in [3, 100, 31, 1, 2] as [UInt8] {
+            for number in 1...count { transaction.put([number], for: [1], in: first) }
+            try expectEqual(transaction.get([1], in: first), [count], "after \(count) writes")
+        }
+        let savepoint = transaction.savepoint
+        transaction.delete([1], in: first)
+        try expectEqual(transaction.get([1], in: first), nil, "after a deletion")
+        transaction.rollBack(to: savepoint)
+        try expectEqual(transaction.get([1], in: first), [2], "after a rollback")
+        transaction.delete([1], in: first)
+        transaction.put([7], for: [1], in: first)
+        try store.commit(transaction, durability: .buffered)
+        try expectEqual(store.makeSnapshot().get([1], in: first), [7], "after the commit")
     }
 
     func copying(_ harness: some KeyValueStoreHarness) throws {

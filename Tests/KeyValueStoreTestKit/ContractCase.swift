@@ -22,7 +22,7 @@ package enum ContractCase: String, CaseIterable, Sendable, CustomStringConvertib
     case lastWriteWins = "the last write to a key in a transaction wins"
     case dropped = "a transaction that is dropped leaves no trace"
     case atomic = "a commit is visible in all families at once"
-    case byteCount = "the byte count of a transaction grows with what it holds"
+    case rewriting = "the last write to a key counts, however many lie between reads and savepoints"
     case copying = "a put from borrowed memory keeps a copy"
     case checkpoint = "a checkpoint holds the state of its moment and opens as a store"
     case checkpointExists = "a checkpoint never overwrites"
@@ -55,7 +55,7 @@ package enum ContractCase: String, CaseIterable, Sendable, CustomStringConvertib
         case .lastWriteWins: try lastWriteWins(harness)
         case .dropped: try dropped(harness)
         case .atomic: try atomic(harness)
-        case .byteCount: try byteCount(harness)
+        case .rewriting: try rewriting(harness)
         case .copying: try copying(harness)
         case .checkpoint: try checkpoint(harness)
         case .checkpointExists: try checkpointExists(harness)

@@ -109,6 +109,27 @@ struct LossTests {
         try await silent.close()
     }
 
+    @Test("Small frames for a peer that takes nothing are bounded, although each is flushed alone")
+    func smallFlushes() async throws {
+        let silent = try await SilentPeer(node: 2)
+        let first = TestNode(node: 1) { $0.queueCountMax.control = 10 }
+        try await withNodes(first, admission: { _ in nil }) {
+            try await first.run { [address = silent.address] in
+                $0.setContacts([PeerContact(node: 2, incarnation: 20, address: address)])
+            }
+            try await waitUntil { try await first.isConnected(to: 2) }
+            // More than the buffers of both sockets take.
+            let takesAll = try await first.run { transport in
+                (0..<40_000).allSatisfy { _ in
+                    defer { transport.flush() }
+                    return transport.send(ByteBuffer(repeating: 1, count: 1000), to: 2, lane: .control)
+                }
+            }
+            #expect(!takesAll)
+        }
+        try await silent.close()
+    }
+
     @Test("Another address or incarnation of a contact is dialled at once, the same again is not")
     func contacts() async throws {
         let (first, second, other) = (TestNode(node: 1), TestNode(node: 2), TestNode(node: 2, incarnation: 21))

@@ -58,7 +58,7 @@ struct QueueTests {
     func large() async throws {
         let first = TestNode(node: 1)
         try await connected(first) { second in
-            let sizes = [1, 4096, 4097, 100, 1_000_000, 5, 70_000, 300_000]
+            let sizes = [1, 32_768, 32_769, 100, 1_000_000, 5, 70_000, 300_000]
             let bodies = sizes.map { size in ByteBuffer(bytes: (0..<size).map { UInt8(truncatingIfNeeded: $0 &* size >> 3) }) }
             try await first.run { transport in
                 for body in bodies {

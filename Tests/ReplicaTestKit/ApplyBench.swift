@@ -49,7 +49,7 @@ package struct ApplyBench {
     ) throws -> OperationResult? {
         let operation = SessionOperation(
             session: Self.session(node, start: start), sequenceNumber: SequenceNumber(sequenceNumber),
-            mark: SequenceNumber(mark), operation: bytes)
+            mark: SequenceNumber(mark), operation: bytes[...])
         return try apply(.operation(operation)).operations.first?.result
     }
 

@@ -67,8 +67,8 @@ package struct BucketTable: Sendable {
     package func bucket<Reader: KeyValueReader>(
         _ reference: BucketReference, access: CommitPosition?, _ reader: MetadataReader<Reader>
     ) throws(MetadataReadError) -> BucketRecord {
-        let known = records[reference.name]
-        let record = known == nil && !isComplete ? try reader.bucket(named: reference.name) : known
+        var record = records[reference.name]
+        if !isComplete, case nil = record { record = try reader.bucket(named: reference.name) }
         guard let record else { throw .failed(.noSuchBucket) }
         if let refusal = reference.refusal(record, access: access) { throw .failed(refusal) }
         return record

@@ -15,7 +15,9 @@ extension MetadataOperation {
     /// Reads an operation that takes up all of the bytes.
     /// Bytes that decode are exactly those that the operation would be encoded to: there is one form of each.
     /// Memory is bounded by the size of the input; nothing is read past its end.
-    package init(decoding bytes: [UInt8]) throws(DecodingError) {
+    package init(decoding bytes: [UInt8]) throws(DecodingError) { try self.init(decoding: bytes[...]) }
+
+    package init(decoding bytes: ArraySlice<UInt8>) throws(DecodingError) {
         var decoder = OperationDecoder(bytes)
         let version = try decoder.readUInt8()
         guard (Self.layoutVersion...Self.causedLayoutVersion).contains(version) else {
@@ -38,10 +40,11 @@ extension MetadataOperation {
 private struct OperationDecoder {
     typealias DecodingError = MetadataOperation.DecodingError
 
-    private let bytes: [UInt8]
+    private let bytes: ArraySlice<UInt8>
+    /// From the first of the bytes, whatever its index.
     private var offset = 0
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
     func expectEnd() throws(DecodingError) {
         guard offset == bytes.count else { throw DecodingError("bytes follow its end") }
@@ -375,7 +378,6 @@ private struct OperationDecoder {
         attributes.websiteRedirectLocation = try readOptionalText()
         attributes.storageClass = try readOptionalText()
         let count = try readCount(elementByteCountMin: 8)
-        attributes.userMetadata.reserveCapacity(count)
         for _ in 0..<count {
             let name = try readText()
             guard attributes.addStored(MetadataField(name: name, value: try readText())) else {
@@ -389,7 +391,6 @@ private struct OperationDecoder {
     private mutating func readTags() throws(DecodingError) -> [ResourceTag] {
         let count = try readCount(elementByteCountMin: 8)
         var tags: [ResourceTag] = []
-        tags.reserveCapacity(count)
         for _ in 0..<count {
             let key = try readText()
             tags.append(ResourceTag(key: key, value: try readText()))
@@ -413,7 +414,8 @@ private struct OperationDecoder {
     private mutating func readBuffer() throws(DecodingError) -> ByteBuffer {
         let count = try readCount(elementByteCountMin: 1)
         let start = try skip(count)
-        return ByteBuffer(bytes: bytes[start..<start + count])
+        // The buffer copies the bytes, and does not keep the pointer.
+        return unsafe bytes.span.extracting(start..<start + count).withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
     }
 
     private mutating func readBodyID() throws(DecodingError) -> BodyID {
@@ -431,7 +433,7 @@ private struct OperationDecoder {
 
     // MARK: Integers and texts
 
-    mutating func readUInt8() throws(DecodingError) -> UInt8 { bytes[try skip(1)] }
+    mutating func readUInt8() throws(DecodingError) -> UInt8 { bytes[bytes.startIndex + (try skip(1))] }
 
     private mutating func readUInt16() throws(DecodingError) -> UInt16 {
         let start = try skip(2)
@@ -470,7 +472,7 @@ private struct OperationDecoder {
 
     private mutating func readByteArray(_ count: Int) throws(DecodingError) -> [UInt8] {
         let start = try skip(count)
-        return Array(bytes[start..<start + count])
+        return unsafe bytes.span.bytes.copy(start..<start + count)
     }
 
     private mutating func readKey() throws(DecodingError) -> ObjectKey {

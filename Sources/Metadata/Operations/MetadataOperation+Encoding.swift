@@ -65,8 +65,7 @@ extension [UInt8] {
             write(request.location)
             if !request.documents.isEmpty {
                 let documents = request.documents.encode()
-                appendLittleEndian(UInt32(documents.count))
-                append(copying: documents.span)
+                write(documents.span)
             }
         case .deleteBucket(let request): write(request.bucket)
         case .setBucketVersioning(let request):
@@ -94,8 +93,7 @@ extension [UInt8] {
         case .setBucketDocument(let request):
             write(request.bucket)
             append(request.kind.rawValue)
-            appendLittleEndian(UInt32(request.bytes.count))
-            append(copying: request.bytes.span)
+            write(request.bytes.span)
         case .changeAccess(let request):
             write(request.expected)
             appendLittleEndian(UInt32(request.changes.count))
@@ -103,8 +101,7 @@ extension [UInt8] {
                 write(change.key)
                 append(UInt8(change.value == nil ? 0 : 1))
                 guard let value = change.value else { continue }
-                appendLittleEndian(UInt32(value.count))
-                append(copying: value.span)
+                write(value.span)
             }
         case .checkObject(let request):
             write(request.bucket)
@@ -151,8 +148,7 @@ extension [UInt8] {
         write(request.owner)
         write(request.sourceConditions)
         write(request.conditions)
-        appendLittleEndian(UInt32(request.emptiedPrefix.count))
-        append(copying: request.emptiedPrefix.span)
+        write(request.emptiedPrefix.span)
         append(UInt8(request.token == nil ? 0 : 1))
         guard let token = request.token else { return }
         appendLittleEndian(token.high)
@@ -208,14 +204,20 @@ extension [UInt8] {
     // MARK: What requests are made of
 
     fileprivate mutating func write(_ text: String) {
-        let text = text.utf8.span
-        appendLittleEndian(UInt32(text.count))
-        append(copying: text)
+        write(text.utf8.span)
+    }
+
+    private mutating func write(_ bytes: Span<UInt8>) {
+        append(addingCapacity: 4 + bytes.count) { room in
+            room.appendLittleEndian(UInt32(bytes.count))
+            room.append(copying: bytes)
+        }
     }
 
     private mutating func write(_ text: String?) {
-        append(UInt8(text == nil ? 0 : 1))
-        if let text { write(text) }
+        guard let text else { return append(0) }
+        append(1)
+        write(text)
     }
 
     private mutating func write(_ number: UInt64?) {
@@ -224,8 +226,7 @@ extension [UInt8] {
     }
 
     private mutating func write(_ key: ObjectKey) {
-        appendLittleEndian(UInt32(key.bytes.count))
-        append(copying: key.bytes.span)
+        write(key.bytes.span)
     }
 
     private mutating func write(_ position: CommitPosition) {
@@ -287,8 +288,7 @@ extension [UInt8] {
         }
         append(checksum.algorithm.rawValue)
         append(checksum.kind.rawValue)
-        appendLittleEndian(UInt32(checksum.digest.count))
-        append(copying: checksum.digest.span)
+        write(checksum.digest.span)
     }
 
     private mutating func write(_ attributes: ObjectAttributes) {
@@ -333,13 +333,11 @@ extension [UInt8] {
         switch body {
         case .inline(let bytes):
             append(UInt8(0))
-            appendLittleEndian(UInt32(bytes.readableBytes))
-            unsafe bytes.withUnsafeReadableBytes { unsafe append(contentsOf: $0) }
+            write(bytes.readableBytesUInt8Span)
         case .external(let description, let length):
             append(UInt8(2))
             appendLittleEndian(length)
-            appendLittleEndian(UInt32(description.readableBytes))
-            unsafe description.withUnsafeReadableBytes { unsafe append(contentsOf: $0) }
+            write(description.readableBytesUInt8Span)
         case .stored(let stored):
             append(UInt8(1))
             write(stored.id)

@@ -75,14 +75,14 @@ package struct ChangeRecord: Hashable, Sendable {
         self.tags = tags
     }
 
-    /// From the layout version to the ETag.
-    private static let headByteCount = 53
+    /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
+    private static let fixedByteCountMax = 53 + (1 + KeySchema.positionByteCount) + 3 * 2
 
     package func encode() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(
-            72 + bucket.utf8.count + key.count + cause.actor.utf8.count + (tags.isEmpty ? 0 : tags.encodedByteCount))
-        bytes.append(addingCapacity: Self.headByteCount) { bytes in
+        let byteCountMax =
+            Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
+            + (tags.isEmpty ? 0 : tags.encodedByteCount)
+        return [UInt8](byteCountMax: byteCountMax) { bytes in
             bytes.append(Self.layoutVersion)
             bytes.append(kind.rawValue)
             bytes.append(cause.means.rawValue)
@@ -93,21 +93,20 @@ package struct ChangeRecord: Hashable, Sendable {
             bytes.appendLittleEndian(etag.high)
             bytes.appendLittleEndian(etag.low)
             bytes.appendLittleEndian(etag.partCount)
+            switch versionID {
+            case nil: bytes.append(0)
+            case .null?: bytes.append(1)
+            case .version(let position)?:
+                bytes.append(2)
+                bytes.appendLittleEndian(position.index)
+                bytes.appendLittleEndian(position.offset)
+            }
+            bytes.appendString(bucket)
+            bytes.appendLittleEndian(UInt16(key.count))
+            bytes.append(copying: key.span)
+            bytes.appendString(cause.actor)
+            if !tags.isEmpty { tags.appendRecord(to: &bytes) }
         }
-        switch versionID {
-        case nil: bytes.append(0)
-        case .null?: bytes.append(1)
-        case .version(let position)?:
-            bytes.append(2)
-            bytes.appendLittleEndian(position.index)
-            bytes.appendLittleEndian(position.offset)
-        }
-        bytes.appendString(bucket)
-        bytes.appendLittleEndian(UInt16(key.count))
-        bytes.append(copying: key.span)
-        bytes.appendString(cause.actor)
-        if !tags.isEmpty { tags.appendRecord(to: &bytes) }
-        return bytes
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {

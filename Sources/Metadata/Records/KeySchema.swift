@@ -67,52 +67,54 @@ package enum KeySchema {
 
     /// Where a bucket's counters are.
     package static func counters(_ bucket: BucketID) -> [UInt8] {
-        var key = reserve(countersPrefix.count + bucketIDByteCount)
-        key.append(copying: countersPrefix.span)
-        key.appendBigEndian(bucket.value)
-        return key
+        [UInt8](byteCountMax: countersPrefix.count + bucketIDByteCount) { key in
+            key.append(copying: countersPrefix.span)
+            key.appendBigEndian(bucket.value)
+        }
     }
 
     /// Where a bucket's tags are, if it has any.
     package static func bucketTags(_ bucket: BucketID) -> [UInt8] {
-        var key = reserve(bucketTagsPrefix.count + bucketIDByteCount)
-        key.append(copying: bucketTagsPrefix.span)
-        key.appendBigEndian(bucket.value)
-        return key
+        [UInt8](byteCountMax: bucketTagsPrefix.count + bucketIDByteCount) { key in
+            key.append(copying: bucketTagsPrefix.span)
+            key.appendBigEndian(bucket.value)
+        }
     }
 
     /// Where a bucket's documents are, if it has any.
     package static func bucketDocuments(_ bucket: BucketID) -> [UInt8] {
-        var key = reserve(bucketDocumentsPrefix.count + bucketIDByteCount)
-        key.append(copying: bucketDocumentsPrefix.span)
-        key.appendBigEndian(bucket.value)
-        return key
+        [UInt8](byteCountMax: bucketDocumentsPrefix.count + bucketIDByteCount) { key in
+            key.append(copying: bucketDocumentsPrefix.span)
+            key.appendBigEndian(bucket.value)
+        }
     }
 
     /// Says where the null version of an object is, when it is not the newest version.
     package static func nullIndex(_ bucket: BucketID, _ objectKey: [UInt8]) -> [UInt8] {
-        var key = reserve(nullIndexPrefix.count + bucketIDByteCount + objectKey.count + terminatorByteCount)
-        key.append(copying: nullIndexPrefix.span)
-        key.appendBigEndian(bucket.value)
-        appendEscaped(objectKey, to: &key)
-        appendTerminator(terminator, to: &key)
-        return key
+        [UInt8](byteCountMax: nullIndexPrefix.count + bucketIDByteCount + escapedByteCount(objectKey) + terminatorByteCount) {
+            key in
+            key.append(copying: nullIndexPrefix.span)
+            key.appendBigEndian(bucket.value)
+            appendEscaped(objectKey, to: &key)
+            appendTerminator(terminator, to: &key)
+        }
     }
 
     /// Says which version a completed upload became, as long as that version is there.
     package static func completed(_ upload: UploadID) -> [UInt8] {
-        var key = reserve(completedPrefix.count + positionByteCount)
-        key.append(copying: completedPrefix.span)
-        append(upload.position, to: &key)
-        return key
+        [UInt8](byteCountMax: completedPrefix.count + positionByteCount) { key in
+            key.append(copying: completedPrefix.span)
+            append(upload.position, to: &key)
+        }
     }
 
     /// Says that a body was given up before anything named it.
     package static func abandoned(_ id: BodyID) -> [UInt8] {
-        var key = reserve(abandonedPrefix.count + bodyIDByteCount)
-        key.append(copying: abandonedPrefix.span)
-        key.append(contentsOf: body(id))
-        return key
+        [UInt8](byteCountMax: abandonedPrefix.count + bodyIDByteCount) { key in
+            key.append(copying: abandonedPrefix.span)
+            let body = body(id)
+            key.append(copying: body.span)
+        }
     }
 
     /// Where an access record is.
@@ -154,13 +156,14 @@ package enum KeySchema {
 
     /// The key of one version in `objects`, `manifests` and `inline`.
     package static func version(_ bucket: BucketID, _ objectKey: [UInt8], _ position: CommitPosition) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + objectKey.count + terminatorByteCount + positionByteCount)
-        key.appendBigEndian(bucket.value)
-        appendEscaped(objectKey, to: &key)
-        appendTerminator(terminator, to: &key)
-        key.appendBigEndian(~position.index)
-        key.appendBigEndian(~position.offset)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + escapedByteCount(objectKey) + terminatorByteCount + positionByteCount) {
+            key in
+            key.appendBigEndian(bucket.value)
+            appendEscaped(objectKey, to: &key)
+            appendTerminator(terminator, to: &key)
+            key.appendBigEndian(~position.index)
+            key.appendBigEndian(~position.offset)
+        }
     }
 
     /// What all versions (or uploads) of a key begin with: the lower bound of a scan over them.
@@ -176,10 +179,10 @@ package enum KeySchema {
     /// The first place where a key that begins with `prefix` can be (an empty prefix: the bucket's first).
     /// - Parameter prefix: raw bytes; they may end in the middle of a character.
     package static func lowerBound(_ bucket: BucketID, prefix: [UInt8]) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + prefix.count)
-        key.appendBigEndian(bucket.value)
-        appendEscaped(prefix, to: &key)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + escapedByteCount(prefix)) { key in
+            key.appendBigEndian(bucket.value)
+            appendEscaped(prefix, to: &key)
+        }
     }
 
     /// Above every key that begins with `prefix` and below all that do not: how a listing skips a folder.
@@ -197,66 +200,63 @@ package enum KeySchema {
 
     /// The key under which the bytes of a small uploaded part are kept in `inline`: above those of all buckets.
     package static func inlinePart(_ upload: UploadID, _ number: UInt16) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + positionByteCount + 2)
-        key.appendBigEndian(UInt64.max)
-        append(upload.position, to: &key)
-        key.appendBigEndian(number)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + positionByteCount + 2) { key in
+            key.appendBigEndian(UInt64.max)
+            append(upload.position, to: &key)
+            key.appendBigEndian(number)
+        }
     }
 
     // MARK: uploads, parts, bodies
 
     package static func upload(_ bucket: BucketID, _ objectKey: [UInt8], _ upload: UploadID) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + objectKey.count + terminatorByteCount + positionByteCount)
-        key.appendBigEndian(bucket.value)
-        appendEscaped(objectKey, to: &key)
-        appendTerminator(terminator, to: &key)
-        append(upload.position, to: &key)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + escapedByteCount(objectKey) + terminatorByteCount + positionByteCount) {
+            key in
+            key.appendBigEndian(bucket.value)
+            appendEscaped(objectKey, to: &key)
+            appendTerminator(terminator, to: &key)
+            append(upload.position, to: &key)
+        }
     }
 
     package static func part(_ upload: UploadID, _ number: UInt16) -> [UInt8] {
-        var key = reserve(positionByteCount + 2)
-        append(upload.position, to: &key)
-        key.appendBigEndian(number)
-        return key
+        [UInt8](byteCountMax: positionByteCount + 2) { key in
+            append(upload.position, to: &key)
+            key.appendBigEndian(number)
+        }
     }
 
     package static func body(_ id: BodyID) -> [UInt8] {
-        var key = reserve(bodyIDByteCount)
-        key.appendBigEndian(id.origin)
-        key.appendBigEndian(id.sequence)
-        return key
+        [UInt8](byteCountMax: bodyIDByteCount) { key in
+            key.appendBigEndian(id.origin)
+            key.appendBigEndian(id.sequence)
+        }
     }
 
     // MARK: Building
 
     private static func bounded(_ bucket: BucketID, _ objectKey: [UInt8], by end: UInt8) -> [UInt8] {
-        var key = reserve(bucketIDByteCount + objectKey.count + terminatorByteCount)
-        key.appendBigEndian(bucket.value)
-        appendEscaped(objectKey, to: &key)
-        appendTerminator(end, to: &key)
-        return key
+        [UInt8](byteCountMax: bucketIDByteCount + escapedByteCount(objectKey) + terminatorByteCount) { key in
+            key.appendBigEndian(bucket.value)
+            appendEscaped(objectKey, to: &key)
+            appendTerminator(end, to: &key)
+        }
     }
 
-    private static func reserve(_ byteCount: Int) -> [UInt8] {
-        var key: [UInt8] = []
-        key.reserveCapacity(byteCount)
-        return key
-    }
+    private static func escapedByteCount(_ objectKey: [UInt8]) -> Int { objectKey.count + objectKey.count { $0 == escapeByte } }
 
-    package static func append(_ position: CommitPosition, to key: inout [UInt8]) {
+    private static func append(_ position: CommitPosition, to key: inout OutputSpan<UInt8>) {
         key.appendBigEndian(position.index)
         key.appendBigEndian(position.offset)
     }
 
-    private static func appendTerminator(_ end: UInt8, to key: inout [UInt8]) {
+    private static func appendTerminator(_ end: UInt8, to key: inout OutputSpan<UInt8>) {
         key.append(escapeByte)
         key.append(end)
     }
 
     /// Keys without a zero byte (nearly all) are appended as they are.
-    private static func appendEscaped(_ objectKey: [UInt8], to key: inout [UInt8]) {
+    private static func appendEscaped(_ objectKey: [UInt8], to key: inout OutputSpan<UInt8>) {
         guard objectKey.contains(escapeByte) else { return key.append(copying: objectKey.span) }
         for byte in objectKey {
             key.append(byte)

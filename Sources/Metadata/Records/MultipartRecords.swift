@@ -39,7 +39,7 @@ package struct UploadRecord: Hashable, Sendable {
         bytes.appendString(owner.canonicalID)
         bytes.appendString(owner.displayName)
         if let storageClass = attributes.storageClass { bytes.appendString(storageClass) }
-        attributes.appendRecord(to: &bytes)
+        bytes.append(addingCapacity: attributes.encodedByteCountMax) { attributes.appendRecord(to: &$0) }
         return bytes
     }
 

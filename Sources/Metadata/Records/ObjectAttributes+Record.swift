@@ -2,7 +2,7 @@
 /// user's fields, the tags.
 /// The storage class stands elsewhere (in the head of a version, before the attributes of an upload), since listings show it.
 extension ObjectAttributes {
-    /// An upper bound, for reserving memory once.
+    /// The room that `appendRecord` gets. It traps if it writes more.
     package var encodedByteCountMax: Int {
         var byteCount = 1 + 2 + textByteCount(contentType) + textByteCount(cacheControl) + textByteCount(contentDisposition)
         byteCount += textByteCount(contentEncoding) + textByteCount(contentLanguage) + textByteCount(expires)
@@ -15,11 +15,11 @@ extension ObjectAttributes {
     private func textByteCount(_ text: String?) -> Int { text.map { 2 + $0.utf8.count } ?? 0 }
 
     /// Precondition: within `RecordLimits`.
-    package func appendRecord(to bytes: inout [UInt8]) {
+    package func appendRecord(to bytes: inout OutputSpan<UInt8>) {
         let presenceOffset = bytes.count
         bytes.append(0)
         var presence: UInt8 = 0
-        func append(_ text: String?, bit: UInt8, to bytes: inout [UInt8]) {
+        func append(_ text: String?, bit: UInt8, to bytes: inout OutputSpan<UInt8>) {
             guard let text else { return }
             presence |= bit
             bytes.appendString(text)

@@ -155,10 +155,7 @@ extension [UInt8] {
 
     /// A length of 16 bits, then the bytes. Precondition: at most 65,535 of them (`RecordLimits`, checked before any write).
     package mutating func appendString(_ text: String) {
-        let text = text.utf8.span
-        precondition(text.count <= Int(UInt16.max), "a text is longer than its length field can say")
-        appendLittleEndian(UInt16(text.count))
-        append(copying: text)
+        append(addingCapacity: 2 + text.utf8.count) { $0.appendString(text) }
     }
 }
 
@@ -177,6 +174,13 @@ extension OutputSpan<UInt8> {
 
     @inlinable @inline(__always)
     package mutating func append(copying text: String) { append(copying: text.utf8.span) }
+
+    package mutating func appendString(_ text: String) {
+        let text = text.utf8.span
+        precondition(text.count <= Int(UInt16.max), "a text is longer than its length field can say")
+        appendLittleEndian(UInt16(text.count))
+        append(copying: text)
+    }
 
     /// The room is checked, in release builds too, and neither pointer outlives the call.
     @inlinable @inline(__always)

@@ -6,7 +6,7 @@ extension [ResourceTag] {
     }
 
     /// Precondition: within `RecordLimits`.
-    package func appendRecord(to bytes: inout [UInt8]) {
+    package func appendRecord(to bytes: inout OutputSpan<UInt8>) {
         bytes.appendLittleEndian(UInt16(count))
         for tag in self {
             bytes.appendString(tag.key)
@@ -39,11 +39,10 @@ package struct BucketTagsRecord: Hashable, Sendable {
     package init(tags: [ResourceTag]) { self.tags = tags }
 
     package func encode() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(1 + tags.encodedByteCount)
-        bytes.append(Self.layoutVersion)
-        tags.appendRecord(to: &bytes)
-        return bytes
+        [UInt8](byteCountMax: 1 + tags.encodedByteCount) { bytes in
+            bytes.append(Self.layoutVersion)
+            tags.appendRecord(to: &bytes)
+        }
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> BucketTagsRecord {

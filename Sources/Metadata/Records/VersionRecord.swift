@@ -85,11 +85,11 @@ package struct VersionRecord: Hashable, Sendable {
 
     package func encode() -> [UInt8] {
         let storageClass = attributes.storageClass
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(
+        let byteCountMax =
             Layout.headByteCount + owner.canonicalID.utf8.count + owner.displayName.utf8.count + (storageClass?.utf8.count ?? 0)
-                + (checksum?.digest.count ?? 0) + 16 + IdempotencyToken.byteCount + attributes.encodedByteCountMax)
-        bytes.append(addingCapacity: Layout.headByteCount) { bytes in
+            + (checksum?.digest.count ?? 0) + KeySchema.bodyIDByteCount + IdempotencyToken.byteCount
+            + attributes.encodedByteCountMax
+        return [UInt8](byteCountMax: byteCountMax) { bytes in
             bytes.append(Layout.version)
             bytes.append(flags.rawValue)
             bytes.append(checksum?.algorithm.rawValue ?? 0)
@@ -103,22 +103,21 @@ package struct VersionRecord: Hashable, Sendable {
             bytes.appendLittleEndian(etag.high)
             bytes.appendLittleEndian(etag.low)
             bytes.appendLittleEndian(bodyHash)
+            bytes.append(copying: owner.canonicalID.utf8.span)
+            bytes.append(copying: owner.displayName.utf8.span)
+            if let storageClass { bytes.append(copying: storageClass.utf8.span) }
+            if let checksum { bytes.append(copying: checksum.digest.span) }
+            if let bodyID {
+                bytes.appendLittleEndian(bodyID.origin)
+                bytes.appendLittleEndian(bodyID.sequence)
+            }
+            if let token {
+                bytes.appendLittleEndian(token.high)
+                bytes.appendLittleEndian(token.low)
+                bytes.appendLittleEndian(token.parameters)
+            }
+            attributes.appendRecord(to: &bytes)
         }
-        bytes.append(copying: owner.canonicalID.utf8.span)
-        bytes.append(copying: owner.displayName.utf8.span)
-        if let storageClass { bytes.append(copying: storageClass.utf8.span) }
-        if let checksum { bytes.append(copying: checksum.digest.span) }
-        if let bodyID {
-            bytes.appendLittleEndian(bodyID.origin)
-            bytes.appendLittleEndian(bodyID.sequence)
-        }
-        if let token {
-            bytes.appendLittleEndian(token.high)
-            bytes.appendLittleEndian(token.low)
-            bytes.appendLittleEndian(token.parameters)
-        }
-        attributes.appendRecord(to: &bytes)
-        return bytes
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecord {

@@ -1,5 +1,6 @@
 /// A bucket as `apply` works with it.
 struct BucketEntry {
+    let name: String
     var record: BucketRecord
     /// What the stored record counts in the digest.
     var recordContribution: StateDigest
@@ -8,13 +9,6 @@ struct BucketEntry {
     /// What the counters in the store count in the digest; `nil`: none are stored yet (the bucket was made in this batch).
     var countersContribution: StateDigest?
     var countersAreDirty: Bool
-
-    /// - Returns: whether the counters were those of the store until now.
-    fileprivate mutating func change(_ change: CounterChange) -> Bool {
-        counters.add(change)
-        defer { countersAreDirty = true }
-        return !countersAreDirty
-    }
 }
 
 /// The buckets that were used lately: their records, and their counters, which change with nearly every operation and are
@@ -26,54 +20,71 @@ struct BucketCache {
     /// Entries kept from batch to batch; about half a KiB each.
     static let bucketCountMax = 1024
 
-    /// Kept apart from `older` from batch to batch.
+    /// Entries of `recent` that are kept from batch to batch.
     private static let recentCountMax = 16
 
+    /// The bucket of the last change, and mostly of the next one. It is in neither of the dictionaries, or outdated there.
+    private var current: BucketEntry?
     /// Those that were changed lately. They are few, because the first change after a copy of the state machine copies them all.
-    private var entries: [String: BucketEntry] = [:]
-    /// The others, and outdated ones of `entries`.
+    private var recent: [String: BucketEntry] = [:]
+    /// The others, and outdated ones of `recent`.
     private var older: [String: BucketEntry] = [:]
     /// Buckets with counters to be written, in the order of their first change; a bucket that went may still be named.
     private var dirtyNames: [String] = []
 
-    subscript(name: String) -> BucketEntry? { entries[name] ?? older[name] }
+    subscript(name: String) -> BucketEntry? { current?.name == name ? current : recent[name] ?? older[name] }
 
-    mutating func insert(_ entry: BucketEntry, name: String) {
-        entries[name] = entry
-        if entry.countersAreDirty { dirtyNames.append(name) }
+    /// Changes an entry in place. - Returns: nil if there is none.
+    @inline(__always)
+    private mutating func withEntry<Result>(_ name: String, _ body: (inout BucketEntry) -> Result) -> Result? {
+        var entry = current.take()
+        if entry?.name != name {
+            if let entry { recent[entry.name] = entry }
+            entry = recent[name] ?? older[name]
+        }
+        guard var entry = consume entry else { return nil }
+        let result = body(&entry)
+        current = consume entry
+        return result
+    }
+
+    /// - Precondition: there is none of that name.
+    mutating func insert(_ entry: BucketEntry) {
+        recent[entry.name] = entry
+        if entry.countersAreDirty { dirtyNames.append(entry.name) }
     }
 
     mutating func update(_ name: String, record: BucketRecord, contribution: StateDigest) {
-        entries[name] = self[name]
-        entries[name]?.record = record
-        entries[name]?.recordContribution = contribution
+        withEntry(name) { ($0.record, $0.recordContribution) = (record, contribution) }
     }
 
     mutating func remove(_ name: String) {
-        entries[name] = nil
+        if current?.name == name { current = nil }
+        recent[name] = nil
         older[name] = nil
     }
 
     mutating func change(_ name: String, _ change: CounterChange) {
-        guard let place = entries.index(forKey: name) else {
-            guard let entry = older[name] else { preconditionFailure("a bucket in use is in the cache") }
-            entries[name] = entry
-            return self.change(name, change)
+        let wasDirty = withEntry(name) { entry in
+            entry.counters.add(change)
+            return exchange(&entry.countersAreDirty, with: true)
         }
-        if entries.values[place].change(change) { dirtyNames.append(name) }
+        guard let wasDirty else { preconditionFailure("a bucket in use is in the cache") }
+        if !wasDirty { dirtyNames.append(name) }
     }
 
-    /// Writes what changed; then drops all entries if there are too many (they are read again when they are used again).
+    /// Writes what changed; then drops entries if there are too many (they are read again when they are used again).
     mutating func finishBatch(_ write: (BucketEntry) -> StateDigest) {
-        for name in dirtyNames {
-            guard let entry = entries[name], entry.countersAreDirty else { continue }
-            entries[name]?.countersContribution = write(entry)
-            entries[name]?.countersAreDirty = false
+        for name in exchange(&dirtyNames, with: []) {
+            withEntry(name) { entry in
+                guard entry.countersAreDirty else { return }
+                entry.countersContribution = write(entry)
+                entry.countersAreDirty = false
+            }
         }
-        dirtyNames.removeAll(keepingCapacity: true)
-        guard entries.count > Self.recentCountMax else { return }
-        older.merge(entries) { _, newer in newer }
-        entries = [:]
+        guard recent.count > Self.recentCountMax else { return }
+        older.merge(recent) { _, newer in newer }
+        recent = [:]
         if older.count > Self.bucketCountMax { older = [:] }
     }
 }

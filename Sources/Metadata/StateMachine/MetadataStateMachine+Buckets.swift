@@ -40,9 +40,9 @@ extension MetadataStateMachine {
             throw .damaged("BucketCounters", "a bucket has no counters")
         }
         let entry = BucketEntry(
-            record: bucket.record, recordContribution: bucket.contribution, counters: counters.record,
+            name: name, record: bucket.record, recordContribution: bucket.contribution, counters: counters.record,
             countersContribution: counters.contribution, countersAreDirty: false)
-        bucketCache.insert(entry, name: name)
+        bucketCache.insert(entry)
         return entry
     }
 
@@ -79,9 +79,9 @@ extension MetadataStateMachine {
             record.encode(), for: KeySchema.bucket(request.name), in: KeySchema.buckets, replacing: nil)
         bucketCache.insert(
             BucketEntry(
-                record: record, recordContribution: contribution, counters: BucketCounters(), countersContribution: nil,
-                countersAreDirty: true),
-            name: request.name)
+                name: request.name, record: record, recordContribution: contribution, counters: BucketCounters(),
+                countersContribution: nil,
+                countersAreDirty: true))
         effects.changedBuckets.append(request.name)
         let bucket = BucketView(
             name: request.name, id: record.id, versioning: .unversioned, owner: request.owner.canonicalID)

@@ -16,6 +16,8 @@ struct StoredVersion {
 struct KeyState {
     let bucket: BucketView
     let objectKey: [UInt8]
+    /// In a bucket without versioning: the key of its one version in the store.
+    let unversionedKey: [UInt8]?
     let newest: StoredVersion?
 
     /// The object that conditions and readers see: none under a delete marker.
@@ -48,15 +50,15 @@ extension MetadataStateMachine {
     func keyState(
         _ bucket: BucketView, _ objectKey: ObjectKey, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> KeyState {
-        KeyState(bucket: bucket, objectKey: objectKey.bytes, newest: try newest(bucket, objectKey.bytes, writer))
+        let (objectKey, position) = (objectKey.bytes, Self.unversionedPosition)
+        let key = bucket.versioning == .unversioned ? KeySchema.version(bucket.id, objectKey, position) : nil
+        let newest = if let key { try version(key, at: position, writer) } else { try newest(bucket, objectKey, writer) }
+        return KeyState(bucket: bucket, objectKey: objectKey, unversionedKey: key, newest: newest)
     }
 
     private func newest(
         _ bucket: BucketView, _ objectKey: [UInt8], _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> StoredVersion? {
-        if bucket.versioning == .unversioned {
-            return try version(bucket, objectKey, at: Self.unversionedPosition, writer)
-        }
         var found: StoredVersion?
         try writer.scan(
             KeySchema.objects, from: KeySchema.allOf(bucket.id, objectKey), to: KeySchema.past(bucket.id, objectKey),
@@ -75,7 +77,12 @@ extension MetadataStateMachine {
         _ bucket: BucketView, _ objectKey: [UInt8], at position: CommitPosition,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> StoredVersion? {
-        let key = KeySchema.version(bucket.id, objectKey, position)
+        try version(KeySchema.version(bucket.id, objectKey, position), at: position, writer)
+    }
+
+    private func version(
+        _ key: [UInt8], at position: CommitPosition, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> StoredVersion? {
         guard let stored = try writer.read(key, in: KeySchema.objects, Self.decodeHead) else { return nil }
         return Self.storedVersion(key, position, stored)
     }
@@ -133,7 +140,7 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> VersionID {
         let isUnversioned = state.bucket.versioning == .unversioned
         let position = isUnversioned ? Self.unversionedPosition : context.position
-        let key = KeySchema.version(state.bucket.id, state.objectKey, position)
+        let key = state.unversionedKey ?? KeySchema.version(state.bucket.id, state.objectKey, position)
         var record = record
         var change = CounterChange()
         var replaced: StoredVersion?

@@ -35,8 +35,8 @@ final class OutgoingConnection: ChannelInboundHandler {
         var byteCount = 0
     }
 
-    /// Bodies up to this size are copied behind their header.
-    private static let copiedByteCountMax = 4 << 10
+    /// Bodies up to this size are copied behind their header, which is cheaper than two writes with their promises.
+    private static let copiedByteCountMax = 32 << 10
     private static let outboxByteCountMax = 64 << 10
 
     let route: PeerRoute
@@ -60,9 +60,7 @@ final class OutgoingConnection: ChannelInboundHandler {
     private var outboxLoad = Load()
     /// What `outbox` holds has been handed to the channel: it is to be emptied before more is put in.
     private var isOutboxWritten = false
-    /// Written and not gone, in order.
-    private var loads = CircularBuffer<Load>()
-    /// All that has not gone, wherever it is.
+    /// All that has not gone, but for what `flush` has given a writable channel.
     private var queued = Load()
     private var isMarked = false
 
@@ -215,37 +213,40 @@ final class OutgoingConnection: ChannelInboundHandler {
     func flush() {
         isMarked = false
         guard phase == .open else { return }
-        writeOutbox()
+        // To learn when bytes have left costs a promise. While the channel takes more, its high-water mark (64 KiB) bounds them.
+        writeOutbox(isCounted: context?.channel.isWritable != true)
         context?.flush()
     }
 
     private func prepareOutbox() {
         guard isOutboxWritten else { return }
-        // Mostly the channel is done with the memory by now, so that this allocates nothing.
-        outbox.clear()
+        // Mostly the channel is done with the memory by now, so that this allocates nothing. If not, the new buffer is a small one.
+        outbox.clear(minimumCapacity: 256)
         isOutboxWritten = false
     }
 
-    private func writeOutbox() {
+    private func writeOutbox(isCounted: Bool = true) {
         guard outboxLoad.byteCount > 0 else { return }
         let load = outboxLoad
         outboxLoad = Load()
         isOutboxWritten = true
-        write(outbox, load)
+        write(outbox, load, isCounted: isCounted)
     }
 
-    private func write(_ buffer: ByteBuffer, _ load: Load) {
+    /// - Parameter isCounted: it counts as queued until it has left.
+    private func write(_ buffer: ByteBuffer, _ load: Load, isCounted: Bool = true) {
         guard let context, load.byteCount > 0 else { return }
-        loads.append(load)
         writtenByteCount += load.byteCount
-        let promise = context.eventLoop.makePromise(of: Void.self)
-        promise.futureResult.assumeIsolated().whenComplete { [self] _ in
-            // Writes end in their order.
-            guard let load = loads.popFirst() else { return }
-            queued.frameCount -= load.frameCount
-            queued.byteCount -= load.byteCount
+        guard isCounted else {
+            dequeue(load)
+            return context.write(wrapOutboundOut(buffer), promise: nil)
         }
-        context.write(wrapOutboundOut(buffer), promise: promise)
+        context.write(wrapOutboundOut(buffer)).assumeIsolated().whenComplete { [self] _ in dequeue(load) }
+    }
+
+    private func dequeue(_ load: Load) {
+        queued.frameCount -= load.frameCount
+        queued.byteCount -= load.byteCount
     }
 
     // MARK: Stalls

@@ -71,12 +71,14 @@ extension [UInt8] {
 
     private mutating func append(_ result: PutObjectResult) {
         append(result.versionID)
-        appendLittleEndian(result.etag.high)
-        appendLittleEndian(result.etag.low)
-        appendLittleEndian(result.etag.partCount)
-        appendLittleEndian(result.size)
-        appendLittleEndian(result.lastModifiedMilliseconds)
-        append(result.bucketVersioning.rawValue)
+        append(addingCapacity: 8 + 8 + 2 + 8 + 8 + 1) { room in
+            room.appendLittleEndian(result.etag.high)
+            room.appendLittleEndian(result.etag.low)
+            room.appendLittleEndian(result.etag.partCount)
+            room.appendLittleEndian(result.size)
+            room.appendLittleEndian(result.lastModifiedMilliseconds)
+            room.append(result.bucketVersioning.rawValue)
+        }
         guard let checksum = result.checksum else { return append(0) }
         append(checksum.algorithm.rawValue)
         append(checksum.kind.rawValue)

@@ -132,6 +132,7 @@ package struct ReplicatedStateMachine {
     ) throws(ApplyFailure) -> ApplyReport {
         precondition(!entries.isEmpty, "a batch of nothing")
         var report = ApplyReport(index: appliedIndex, term: term)
+        report.operations.reserveCapacity(entries.count)
         for entry in entries {
             precondition(entry.index == appliedIndex.next && entry.term >= term, "the log is applied in order, without gaps")
             try apply(entry, in: transaction, &report)
@@ -251,7 +252,7 @@ package struct ReplicatedStateMachine {
         switch operation.kind {
         case .metadata: outcome = try perform(operation, entry, in: transaction, &report)
         case .restore:
-            outcome = try perform(operation.operation, of: operation.session, entry, in: transaction, &report)
+            outcome = try perform(Array(operation.operation), of: operation.session, entry, in: transaction, &report)
         }
         sessions[place].keep(SessionResult(sequenceNumber: sequenceNumber, index: entry.index, outcome: outcome))
         return .applied(outcome)

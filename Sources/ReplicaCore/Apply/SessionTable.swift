@@ -70,7 +70,7 @@ struct SessionTable {
     /// The open ones.
     var open: [SessionID] { sessions.filter(\.record.isOpen).map(\.record.session) }
 
-    func place(of node: NodeID) -> Int? { sessions.firstIndex { $0.record.session.node == node } }
+    func place(of node: NodeID) -> Int? { sessions.indices.first { sessions[$0].record.session.node == node } }
 
     subscript(place: Int) -> Session {
         get { sessions[place] }

@@ -13,12 +13,15 @@ extension PeerEnvelope {
     package func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.headerByteCount + message.approximateByteCount)
-        bytes.append(Self.layoutVersion)
-        bytes.append((cluster == nil ? 0 : Self.hasClusterFlag) | (toIncarnation == nil ? 0 : Self.hasReceiverFlag))
-        bytes.appendLittleEndian(cluster?.rawValue ?? 0)
-        bytes.append(from)
-        bytes.appendLittleEndian(to.rawValue)
-        bytes.appendLittleEndian(toIncarnation?.rawValue ?? 0)
+        bytes.append(addingCapacity: Self.headerByteCount) { bytes in
+            bytes.append(Self.layoutVersion)
+            bytes.append((cluster == nil ? 0 : Self.hasClusterFlag) | (toIncarnation == nil ? 0 : Self.hasReceiverFlag))
+            bytes.appendLittleEndian(cluster?.rawValue ?? 0)
+            bytes.appendLittleEndian(from.node.rawValue)
+            bytes.appendLittleEndian(from.incarnation.rawValue)
+            bytes.appendLittleEndian(to.rawValue)
+            bytes.appendLittleEndian(toIncarnation?.rawValue ?? 0)
+        }
         bytes.append(message)
         return bytes
     }

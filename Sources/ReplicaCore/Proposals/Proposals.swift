@@ -114,7 +114,7 @@ struct Proposals: Sendable {
         for sequenceNumber in sequenceNumbers {
             guard let write = writes[sequenceNumber] else { preconditionFailure("a write without its data") }
             let operation = SessionOperation(
-                session: session, sequenceNumber: sequenceNumber, mark: mark, kind: write.kind, operation: write.operation)
+                session: session, sequenceNumber: sequenceNumber, mark: mark, kind: write.kind, operation: write.operation[...])
             commands.append(ForwardedCommand(level: write.level, payload: Command.operation(operation).encoded()))
         }
         if local.isLeader {
@@ -228,7 +228,9 @@ struct Proposals: Sendable {
 
     /// Entries were applied here, some of them perhaps of this node's session.
     mutating func applied(_ report: ApplyReport, _ local: inout LocalNode) {
-        for operation in report.operations where operation.session == session {
+        // By their places: those of other sessions are not copied.
+        for place in report.operations.indices where report.operations[place].session == session {
+            let operation = report.operations[place]
             switch operation.result {
             case .applied(let outcome): committed(operation.sequenceNumber, operation.index, outcome, &local)
             case .repeated(let index, let outcome): committed(operation.sequenceNumber, index, outcome, &local)

@@ -65,7 +65,7 @@ struct Reads: Sendable {
     private mutating func ask(_ local: inout LocalNode) {
         guard !unasked.isEmpty, let position = askForIndex(&local) else { return }
         for read in unasked { asked.append((position, read)) }
-        unasked = []
+        unasked.removeAll(keepingCapacity: true)
     }
 
     /// Calls between two rounds share the next one. - Returns: the position to wait for; nil while no leader is known.
@@ -169,6 +169,7 @@ struct Reads: Sendable {
     }
 
     private mutating func expire(_ local: inout LocalNode) {
+        guard count > 0 else { return }
         let now = local.now
         func isExpired(_ read: Read) -> Bool { read.deadline <= now }
         for read in (unasked + asked.map(\.read) + bounded).filter(isExpired) {

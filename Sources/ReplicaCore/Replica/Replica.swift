@@ -1,5 +1,5 @@
 import Metadata
-import Raft
+package import Raft
 
 /// One node's part in the cluster as a value: joins the Raft core with the sessions, reads, membership and snapshots around it.
 ///
@@ -45,6 +45,8 @@ package struct Replica: Sendable {
 
     // MARK: What may be asked
 
+    /// Of the log. Mutating, because Swift copies all of a replica that a class stores before it calls any other getter.
+    package var lastIndex: LogIndex { mutating get { local.core.lastIndex } }
     /// Writes of this node's clients that have no outcome yet.
     package var proposalCount: Int { proposals.count }
     /// Reads of this node's clients that wait for their index.

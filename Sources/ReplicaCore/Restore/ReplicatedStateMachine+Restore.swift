@@ -33,7 +33,7 @@ extension ReplicatedStateMachine {
                 return nil
             }
             operation = decoded
-            step = try RestoreStep(decoding: decoded.operation)
+            step = try RestoreStep(decoding: Array(decoded.operation))
         } catch { throw .unknownEntry(entry.index, entry.term, reason: error.description) }
         guard case .replace(let replacement) = step, isDue(operation), refusal(of: replacement, at: entry.index) == nil else {
             return nil

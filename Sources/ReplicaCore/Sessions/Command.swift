@@ -25,11 +25,12 @@ package struct SessionOperation: Hashable, Sendable {
     /// Never above `sequenceNumber`.
     package var mark: SequenceNumber
     package var kind: Kind
-    /// An encoded `MetadataOperation`, or `RestoreStep`.
-    package var operation: [UInt8]
+    /// An encoded `MetadataOperation`, or `RestoreStep`. It shares the memory of the entry that it was decoded from.
+    package var operation: ArraySlice<UInt8>
 
     package init(
-        session: SessionID, sequenceNumber: SequenceNumber, mark: SequenceNumber, kind: Kind = .metadata, operation: [UInt8]
+        session: SessionID, sequenceNumber: SequenceNumber, mark: SequenceNumber, kind: Kind = .metadata,
+        operation: ArraySlice<UInt8>
     ) {
         self.kind = kind
         self.session = session
@@ -62,29 +63,30 @@ extension Command {
     }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        switch self {
-        case .openSession(let session):
-            bytes.appendHeader(Self.openSessionCode, session)
-        case .expireSession(let session):
-            bytes.appendHeader(Self.expireSessionCode, session)
-        case .operation(let operation):
-            precondition(operation.mark <= operation.sequenceNumber, "a mark beyond the operation that carries it")
-            bytes.reserveCapacity(Self.operationHeaderByteCount + operation.operation.count)
-            bytes.appendHeader(operation.kind == .metadata ? Self.operationCode : Self.restoreCode, operation.session)
-            bytes.appendLittleEndian(operation.sequenceNumber.rawValue)
-            bytes.appendLittleEndian(operation.mark.rawValue)
-            bytes.append(contentsOf: operation.operation)
-        case .raiseVersion(let version):
-            bytes.append(Self.layoutVersion)
-            bytes.append(Self.raiseVersionCode)
-            bytes.appendLittleEndian(version.rawValue)
-        case .settleRestores(let index):
-            bytes.append(Self.layoutVersion)
-            bytes.append(Self.settleRestoresCode)
-            bytes.appendLittleEndian(index.rawValue)
+        var byteCountMax = Self.operationHeaderByteCount
+        if case .operation(let operation) = self { byteCountMax += operation.operation.count }
+        return [UInt8](byteCountMax: byteCountMax) { bytes in
+            switch self {
+            case .openSession(let session):
+                bytes.appendHeader(Self.openSessionCode, session)
+            case .expireSession(let session):
+                bytes.appendHeader(Self.expireSessionCode, session)
+            case .operation(let operation):
+                precondition(operation.mark <= operation.sequenceNumber, "a mark beyond the operation that carries it")
+                bytes.appendHeader(operation.kind == .metadata ? Self.operationCode : Self.restoreCode, operation.session)
+                bytes.appendLittleEndian(operation.sequenceNumber.rawValue)
+                bytes.appendLittleEndian(operation.mark.rawValue)
+                bytes.append(copying: operation.operation.span)
+            case .raiseVersion(let version):
+                bytes.append(Self.layoutVersion)
+                bytes.append(Self.raiseVersionCode)
+                bytes.appendLittleEndian(version.rawValue)
+            case .settleRestores(let index):
+                bytes.append(Self.layoutVersion)
+                bytes.append(Self.settleRestoresCode)
+                bytes.appendLittleEndian(index.rawValue)
+            }
         }
-        return bytes
     }
 
     /// What decodes encodes to the same bytes. The operation inside is not looked at.
@@ -120,13 +122,17 @@ extension BytesReader {
 }
 
 extension [UInt8] {
+    mutating func append(_ session: SessionID) { append(addingCapacity: Command.sessionHeaderByteCount) { $0.append(session) } }
+}
+
+extension OutputSpan<UInt8> {
     fileprivate mutating func appendHeader(_ code: UInt8, _ session: SessionID) {
         append(Command.layoutVersion)
         append(code)
         append(session)
     }
 
-    mutating func append(_ session: SessionID) {
+    fileprivate mutating func append(_ session: SessionID) {
         appendLittleEndian(session.node.rawValue)
         appendLittleEndian(session.start)
         appendLittleEndian(session.generation)

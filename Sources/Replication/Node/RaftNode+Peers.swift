@@ -1,5 +1,6 @@
 import BodyReplication
 import Logging
+import Metadata
 package import NIOCore
 package import PeerTransport
 import Raft
@@ -8,7 +9,7 @@ import ReplicaCore
 /// The wire: envelopes to frames and back.
 extension RaftNode: PeerTransportDelegate {
     func send(_ envelope: PeerEnvelope) {
-        deferred.pass(envelope, isAwaited: isAwaited, last: replica.local.core.lastIndex, send: write)
+        deferred.pass(envelope, isAwaited: isAwaited, last: replica.lastIndex, send: write)
     }
 
     /// To the connection, which sends it when the transport is flushed.
@@ -85,7 +86,7 @@ extension PeerEnvelope {
     /// - Returns: nil if it is no message, or not one of that peer.
     init?(_ body: ByteBuffer, from peer: PeerIdentity, _ logger: Logger) {
         do throws(DecodingFault) {
-            try self.init(decoding: Array(body.readableBytesView))
+            try self.init(decoding: body.readableBytesSpan.copy(0..<body.readableBytes))
             // Who speaks was settled when the connection was made.
             if from.node.rawValue == peer.node, from.incarnation.rawValue == peer.incarnation { return }
             logger.debug("A peer speaks for another one", metadata: ["peer": "\(peer.node)"])

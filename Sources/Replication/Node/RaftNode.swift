@@ -22,20 +22,20 @@ import Synchronization
 ///
 /// `@unchecked Sendable`: the properties below the mark are touched on `loop` only, each entry point checks that or goes there by the
 /// inbox; the others are constants of Sendable types.
-package final class RaftNode: @unchecked Sendable {
-    /// What is waiting for the loop.
+package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
+    /// What is waiting for the loop. Large cases are indirect, so that a request takes little room.
     enum Input: Sendable {
         case propose(
             SessionOperation.Kind, [UInt8], WriteLevel, timeoutMilliseconds: UInt64, @Sendable (ProposalOutcome) -> Void)
         case read(ReadOptions, timeoutMilliseconds: UInt64, @Sendable (ReadOutcome) -> Void)
-        case command(OperatorCommand, CheckedContinuation<CommandOutcome, Never>)
-        case ask(OperatorCommand, timeoutMilliseconds: UInt64, CheckedContinuation<CommandOutcome, Never>)
-        case event(ReplicaEvent)
+        indirect case command(OperatorCommand, @Sendable (CommandOutcome) -> Void)
+        indirect case ask(OperatorCommand, timeoutMilliseconds: UInt64, @Sendable (CommandOutcome) -> Void)
+        indirect case event(ReplicaEvent)
         case log(LogWriter.Event)
-        case applier(Applier.Event)
+        indirect case applier(Applier.Event)
         case joined(Result<ClusterID, NodeIdentityError>)
         /// From the loop of the snapshot lane.
-        case chunk(PeerEnvelope)
+        indirect case chunk(PeerEnvelope)
     }
 
     private struct Inbox {
@@ -96,14 +96,10 @@ package final class RaftNode: @unchecked Sendable {
     /// Peers that have turned this node away as one that was removed, since it had a leader.
     var removers: Set<UInt64> = []
     var deferred = DeferredMessages()
-    private var proposals: [UInt64: @Sendable (ProposalOutcome) -> Void] = [:]
-    private var reads: [UInt64: @Sendable (ReadOutcome) -> Void] = [:]
-    private var commands: [UInt64: CheckedContinuation<CommandOutcome, Never>] = [:]
-    private var lastToken: UInt64 = 0
-    private var timer: RepeatedTask?
-    /// Of callers that have not been told yet.
-    private var outcomes: [(caller: @Sendable (ProposalOutcome) -> Void, outcome: ProposalOutcome)] = []
-    private var readOutcomes: [(caller: @Sendable (ReadOutcome) -> Void, outcome: ReadOutcome)] = []
+    private var proposals = Callers<ProposalOutcome>()
+    private var reads = Callers<ReadOutcome>()
+    private var commands = Callers<CommandOutcome>()
+    private var timer: NIOScheduledCallback?
     /// Entries to be applied at the end of this turn.
     private var committed: [Entry] = []
     private var isActing = false
@@ -164,12 +160,14 @@ package final class RaftNode: @unchecked Sendable {
 
     /// Carries the command out on this node, or refuses it if it is for the leader and that is another one.
     package func perform(_ command: OperatorCommand) async -> CommandOutcome {
-        await withCheckedContinuation { post(.command(command, $0)) }
+        await withCheckedContinuation { caller in post(.command(command) { caller.resume(returning: $0) }) }
     }
 
     /// Has the leader carry the command out, whichever node that is. Returns at the latest when the time is over; what was begun goes on.
     package func ask(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {
-        await withCheckedContinuation { post(.ask(command, timeoutMilliseconds: timeoutMilliseconds, $0)) }
+        await withCheckedContinuation { caller in
+            post(.ask(command, timeoutMilliseconds: timeoutMilliseconds) { caller.resume(returning: $0) })
+        }
     }
 
     /// Hands the loop something; all that waits costs it one wake-up.
@@ -221,7 +219,7 @@ package final class RaftNode: @unchecked Sendable {
         switch input {
         case .propose(_, _, _, _, let caller): caller(.refused(.stopped(.shutdown)))
         case .read(_, _, let caller): caller(.failed(.stopped(.shutdown)))
-        case .command(_, let caller), .ask(_, _, let caller): caller.resume(returning: .refused(.stopped(.shutdown)))
+        case .command(_, let caller), .ask(_, _, let caller): caller(.refused(.stopped(.shutdown)))
         case .event, .log, .applier, .joined, .chunk: break
         }
     }
@@ -252,8 +250,7 @@ package final class RaftNode: @unchecked Sendable {
         switch input {
         case .propose(let kind, let operation, let level, let timeout, let caller):
             let now = BootClock.now
-            let token = nextToken()
-            proposals[token.rawValue] = caller
+            let token = proposals.add(caller)
             replica.handle(
                 .propose(
                     Proposal(
@@ -263,21 +260,18 @@ package final class RaftNode: @unchecked Sendable {
         case .read(_, _, let caller) where isRemoved: caller(.failed(.stopped(.removed)))
         case .read(let options, let timeout, let caller):
             let now = BootClock.now
-            let token = nextToken()
-            reads[token.rawValue] = caller
+            let token = reads.add(caller)
             replica.handle(
                 .read(
                     ReadRequest(
                         token: token, consistency: options.consistency, minimumIndex: LogIndex(options.minimumIndex),
                         deadline: now.adding(milliseconds: timeout))), at: now)
         case .command(let command, let caller):
-            let token = nextToken()
-            commands[token.rawValue] = caller
+            let token = commands.add(caller)
             handle(.command(token, command))
         case .ask(let command, let timeout, let caller):
             let now = BootClock.now
-            let token = nextToken()
-            commands[token.rawValue] = caller
+            let token = commands.add(caller)
             replica.handle(.ask(token, command, deadline: now.adding(milliseconds: timeout)), at: now)
         case .event(let event): handle(event)
         case .log(let event): take(event)
@@ -293,11 +287,6 @@ package final class RaftNode: @unchecked Sendable {
     private func makeBulkLanes() -> BulkLanes {
         guard let bulk = transport.bulk else { preconditionFailure("snapshots have a loop of their own") }
         return BulkLanes(snapshots: SnapshotLane(bulk, logger: logger) { [unowned self] in post(.chunk($0)) }, bodies: bodies)
-    }
-
-    private func nextToken() -> RequestToken {
-        lastToken += 1
-        return RequestToken(lastToken)
     }
 
     func handle(_ event: ReplicaEvent) { replica.handle(event, at: BootClock.now) }
@@ -320,10 +309,9 @@ package final class RaftNode: @unchecked Sendable {
         } while applyCommitted()
         version.store(replica.local.version.rawValue, ordering: .relaxed)
         // One after the other, so that all callers of an event loop are one wake-up to it.
-        for (caller, outcome) in outcomes { caller(outcome) }
-        outcomes.removeAll(keepingCapacity: true)
-        for (caller, outcome) in readOutcomes { caller(outcome) }
-        readOutcomes.removeAll(keepingCapacity: true)
+        for answer in proposals.takeAnswers() { answer.tell() }
+        for answer in reads.takeAnswers() { answer.tell() }
+        for answer in commands.takeAnswers() { answer.tell() }
     }
 
     /// - Returns: whether entries were applied on this loop, and the replica has been told.
@@ -342,8 +330,20 @@ package final class RaftNode: @unchecked Sendable {
     /// Clients of this node wait for what is being committed.
     var isAwaited: Bool { !proposals.isEmpty }
 
+    /// A `RepeatedTask` would cost twice as much as the tick of an idle node.
+    private func scheduleTick() {
+        // It fails only when the loop has ended.
+        timer = try? loop.scheduleCallback(in: .milliseconds(configuration.tickMilliseconds), handler: self)
+    }
+
+    package func handleScheduledCallback(eventLoop: some EventLoop) {
+        guard timer != nil else { return }
+        tick()
+        if timer != nil { scheduleTick() }
+    }
+
     private func tick() {
-        lag.tick(at: BootClock.now, last: replica.local.core.lastIndex.rawValue)
+        lag.tick(at: BootClock.now, last: replica.lastIndex.rawValue)
         for envelope in deferred.takeAll() { write(envelope) }
         handle(.tick)
         drain()
@@ -360,10 +360,7 @@ package final class RaftNode: @unchecked Sendable {
                     bulkDelegate: bulkLanes, admission: { [unowned self] in admission(of: $0) })
             }.get()
             try await loop.submit { [self] in
-                timer = loop.scheduleRepeatedTask(
-                    initialDelay: .milliseconds(configuration.tickMilliseconds),
-                    delay: .milliseconds(configuration.tickMilliseconds)
-                ) { [unowned self] _ in tick() }
+                scheduleTick()
                 act()
             }.get()
             bodies.start()
@@ -390,10 +387,7 @@ package final class RaftNode: @unchecked Sendable {
     package func close() async {
         await handOver()
         post(.event(.stop))
-        try? await loop.submit { [self] in
-            timer?.cancel()
-            timer = nil
-        }.get()
+        try? await loop.submit { [self] in timer.take()?.cancel() }.get()
         await bodies.close()
         try? await loop.flatSubmit { [self] in transport.close() }.get()
         try? await fetchThread.shutdownGracefully()
@@ -433,13 +427,10 @@ package final class RaftNode: @unchecked Sendable {
         case .apply(let entries):
             // From here on the pipeline holds back the installation of a snapshot, which therefore cannot overtake them.
             if let last = entries.last { log.applying(upTo: last.index) }
-            committed += entries
-        case .complete(let token, let outcome):
-            if let caller = proposals.removeValue(forKey: token.rawValue) { outcomes.append((caller, outcome)) }
-        case .completeRead(let token, let outcome):
-            if let caller = reads.removeValue(forKey: token.rawValue) { readOutcomes.append((caller, outcome)) }
-        case .completeCommand(let token, let outcome):
-            commands.removeValue(forKey: token.rawValue)?.resume(returning: outcome)
+            if committed.isEmpty { committed = entries } else { committed += entries }
+        case .complete(let token, let outcome): proposals.complete(token, outcome)
+        case .completeRead(let token, let outcome): reads.complete(token, outcome)
+        case .completeCommand(let token, let outcome): commands.complete(token, outcome)
         case .takeSnapshot: takeSnapshot()
         case .checkSnapshot(let id): checkSnapshot(id)
         case .releaseSnapshot(let id): onDisk { $0.release(id) }
@@ -471,7 +462,7 @@ package final class RaftNode: @unchecked Sendable {
         logger.critical("The replica has stopped: no more writes and linearizable reads", metadata: ["reason": "\(reason)"])
         // Its peers shall notice at once.
         transport.close().whenComplete { _ in }
-        timer?.cancel()
+        timer.take()?.cancel()
     }
 
     /// The directory says so from now on, so that it is not started again as if nothing had happened.

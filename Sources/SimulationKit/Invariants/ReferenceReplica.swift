@@ -159,7 +159,7 @@ struct ReferenceReplica {
         guard entry.type == .normal, !entry.payload.isEmpty, let command = try? Command(decoding: entry.payload),
             case .operation(let operation) = command, operation.kind == .metadata
         else { return nil }
-        return operationNumber(operation.operation)
+        return operationNumber(Array(operation.operation))
     }
 
     /// An operation's id lies behind its layout version and type.

@@ -55,7 +55,7 @@ struct ApplyStepTests {
         let step = RestoreStep.replace(backup.replacement(ApplyBench.restore)).encoded()
         let operation = SessionOperation(
             session: ApplyBench.session(1), sequenceNumber: SequenceNumber(9), mark: SequenceNumber(1), kind: .restore,
-            operation: step)
+            operation: step[...])
         func next(_ place: Int) throws -> (step: ApplyStep?, entry: Entry) {
             var entries = Array(Self.entries(bench, [10, 10, 10]))
             entries[place].payload = Command.operation(operation).encoded()

@@ -26,7 +26,7 @@ struct HolderTests {
             .operation(
                 SessionOperation(
                     session: ApplyBench.session(3), sequenceNumber: SequenceNumber(sequenceNumber), mark: SequenceNumber(1),
-                    operation: try put(holders: holders))))
+                    operation: try put(holders: holders)[...])))
     }
 
     @Test("is refused, and the body stays, so that it can be named again; by the first rules it is released")

@@ -68,7 +68,7 @@ private struct RestoreBench {
         return .operation(
             SessionOperation(
                 session: ApplyBench.session(node), sequenceNumber: sequenceNumber, mark: SequenceNumber(1), kind: kind,
-                operation: bytes))
+                operation: bytes[...]))
     }
 
     @discardableResult

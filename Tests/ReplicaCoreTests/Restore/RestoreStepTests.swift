@@ -58,7 +58,7 @@ struct RestoreStepTests {
             let command = Command.operation(
                 SessionOperation(
                     session: ApplyBench.session(1), sequenceNumber: SequenceNumber(1), mark: SequenceNumber(1), kind: kind,
-                    operation: operation))
+                    operation: operation[...]))
             return Entry(index: LogIndex(5), term: Term(1), payload: command.encoded())
         }
         #expect(entry(.restore, RestoreStep.replace(Self.replacement).encoded()).mayReplaceState)

@@ -43,7 +43,7 @@ extension ApplyBench {
     ) throws -> OperationResult? {
         let operation = SessionOperation(
             session: Self.session(1), sequenceNumber: SequenceNumber(sequenceNumber), mark: SequenceNumber(mark),
-            kind: .restore, operation: step.encoded())
+            kind: .restore, operation: step.encoded()[...])
         let entry = Entry(index: index.next, term: Term(2), payload: Command.operation(operation).encoded())
         guard let backup, try machine.replacement(at: entry) != nil else { return try apply([entry]).operations.first?.result }
         let next = InMemoryStore(checkpoint: backup.checkpoint)

@@ -154,7 +154,7 @@ struct SessionTests {
                 let operation = SessionOperation(
                     session: ApplyBench.session(1), sequenceNumber: SequenceNumber(sequenceNumber % 30 + 1),
                     mark: SequenceNumber(sequenceNumber % 30 / 2),
-                    operation: put)
+                    operation: put[...])
                 commands.append(.operation(operation))
             }
             return commands.enumerated().map { Entry(index: first + $0, term: Term(2), payload: $1.encoded()) }

@@ -58,7 +58,7 @@ extension StateBench {
         return .operation(
             SessionOperation(
                 session: ApplyBench.session(3), sequenceNumber: sequenceNumber, mark: sequenceNumber, kind: .restore,
-                operation: step.encoded()))
+                operation: step.encoded()[...]))
     }
 
     fileprivate func entry(_ file: StateFile) -> Entry {

@@ -63,7 +63,8 @@ struct StateBench {
         try apply(
             .operation(
                 SessionOperation(
-                    session: ApplyBench.session(3), sequenceNumber: sequenceNumber, mark: sequenceNumber, operation: bytes)))
+                    session: ApplyBench.session(3), sequenceNumber: sequenceNumber, mark: sequenceNumber, operation: bytes[...])
+            ))
     }
 
     /// Puts objects with small bodies into the store, from `first` on.
