@@ -1,4 +1,5 @@
 import AdminDocuments
+package import HTTPServer
 package import NIOHTTP1
 import Raft
 import ReplicaCore
@@ -9,9 +10,9 @@ package struct AdminError: Error {
     package var code: String
     /// What is wrong, and what to do.
     package var message: String
-    var headers: HTTPHeaders = [:]
+    var headers: HTTPResponseHeaders = [:]
 
-    package init(_ status: HTTPResponseStatus, _ code: String, _ message: String, headers: HTTPHeaders = [:]) {
+    package init(_ status: HTTPResponseStatus, _ code: String, _ message: String, headers: HTTPResponseHeaders = [:]) {
         self.status = status
         self.code = code
         self.message = message

@@ -173,11 +173,8 @@ extension AdminService {
     func reply(_ status: HTTPResponseStatus, _ contentType: String, _ body: [UInt8], _ request: HTTPRequest)
         -> HTTPResponse
     {
-        var headers: HTTPHeaders = ["Content-Type": contentType, "Cache-Control": "no-store"]
-        guard request.method == .HEAD else {
-            return HTTPResponse(status: status, headers: headers, body: .bytes(ByteBuffer(bytes: body)))
-        }
-        headers.add(name: "Content-Length", value: String(body.count))
-        return HTTPResponse(status: status, headers: headers)
+        HTTPResponse(
+            status: status, headers: ["Content-Type": contentType, "Cache-Control": "no-store"],
+            body: request.method == .HEAD ? .omitted(byteCount: UInt64(body.count)) : .bytes(ByteBuffer(bytes: body)))
     }
 }

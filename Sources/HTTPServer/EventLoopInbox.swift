@@ -5,7 +5,12 @@ import Synchronization
 /// together is answered together.
 package final class EventLoopInbox: Sendable {
     private let eventLoop: any EventLoop
-    private let waiting = Mutex<[@Sendable () -> Void]>([])
+    private let waiting = Mutex<[Work]>([])
+
+    /// An array of bare closures would allocate a thunk for each.
+    private struct Work {
+        let run: @Sendable () -> Void
+    }
 
     package init(eventLoop: any EventLoop) {
         self.eventLoop = eventLoop
@@ -14,7 +19,8 @@ package final class EventLoopInbox: Sendable {
     /// Runs `body` on the loop, behind those that came before it. From any thread.
     package func execute(_ body: @escaping @Sendable () -> Void) {
         let isFirst = waiting.withLock { waiting in
-            waiting.append(body)
+            if waiting.isEmpty { waiting.reserveCapacity(16) }
+            waiting.append(Work(run: body))
             return waiting.count == 1
         }
         if isFirst { eventLoop.execute { self.drain() } }
@@ -25,6 +31,6 @@ package final class EventLoopInbox: Sendable {
             defer { waiting = [] }
             return waiting
         }
-        for body in bodies { body() }
+        for body in bodies { body.run() }
     }
 }

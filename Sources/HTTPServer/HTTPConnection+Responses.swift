@@ -70,10 +70,13 @@ extension HTTPConnection {
         finishResponse()
     }
 
+    /// Of a head and a body that share one buffer.
+    private static let smallResponseByteCountMax = 1 << 10
+
     /// The response of which the head says all, or whose body is at hand.
     func writeWhole(_ response: HTTPResponse) {
         guard let context else { return }
-        var bytes = ByteBuffer()
+        var bytes = ByteBufferAllocator().buffer(capacity: Self.smallResponseByteCountMax)
         var body: ByteBuffer?
         switch response.body {
         case .none:
@@ -86,6 +89,10 @@ extension HTTPConnection {
             if !exchange.isHead, response.status.allowsBody { body = whole }
         case .streamed, .chunked:
             preconditionFailure("streamed responses have a writer")
+        }
+        if let small = body, small.readableBytes <= bytes.writableBytes {
+            bytes.writeImmutableBuffer(small)
+            body = nil
         }
         context.write(wrapOutboundOut(bytes), promise: nil)
         if let body, body.readableBytes > 0 { context.write(wrapOutboundOut(body), promise: nil) }
@@ -116,23 +123,23 @@ extension HTTPConnection {
 
     /// Writes some of a streamed body; `writer` goes on when the connection takes more, and there is room for it.
     func writeBody(
-        _ bytes: ByteBuffer, number: UInt64, writer: HTTPExchange.Writer
+        _ bytes: ByteBuffer, number: UInt64, writer: @escaping HTTPExchange.Writer
     ) {
         guard isAnswering(number), let context, case .body(let remaining) = exchange.response else {
-            writer.resume(returning: .failure(.connectionClosed))
+            writer(.failure(.connectionClosed))
             return
         }
         let byteCount = UInt64(bytes.readableBytes)
         if let remaining {
             guard byteCount <= remaining else {
                 exchange.response = .broken
-                writer.resume(returning: .failure(.moreThanDeclared))
+                writer(.failure(.moreThanDeclared))
                 return
             }
             exchange.response = .body(remaining: remaining - byteCount)
         }
         guard byteCount > 0 else {
-            writer.resume(returning: .success(exchange.pieceByteCount))
+            writer(.success(exchange.pieceByteCount))
             return
         }
         precondition(exchange.writer == nil, "a response is written by one task at a time")
@@ -171,7 +178,7 @@ extension HTTPConnection {
         exchange.producedByteCount = exchange.pieceByteCount
         countHeld()
         exchange.writer = nil
-        writer.resume(returning: .success(exchange.pieceByteCount))
+        writer(.success(exchange.pieceByteCount))
     }
 
     private func endStream(isWhole: Bool, number: UInt64) {
@@ -195,7 +202,7 @@ extension HTTPConnection {
         exchange.response = .none
         exchange.collectedByteCount = 0
         exchange.reservedByteCount = 0
-        exchange.reservation?.reader.resume(returning: .failure(.connectionClosed))
+        exchange.reservation?.reader(.failure(.connectionClosed))
         exchange.reservation = nil
         exchange.producedByteCount = 0
         exchange.body?.abandonReader()

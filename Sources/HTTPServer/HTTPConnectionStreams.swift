@@ -26,7 +26,7 @@ struct HTTPConnectionWriter: HTTPResponseWriter {
 
     func write(_ bytes: ByteBuffer) async throws -> Int {
         try await withCheckedContinuation { writer in
-            connection.onLoop { connection.writeBody(bytes, number: exchangeNumber, writer: writer) }
+            connection.onLoop { connection.writeBody(bytes, number: exchangeNumber) { writer.resume(returning: $0) } }
         }.get()
     }
 }
@@ -78,7 +78,7 @@ extension HTTPConnection {
             return
         }
         precondition(exchange.reservation == nil && exchange.reservedByteCount == 0, "a body is reserved for once")
-        exchange.reservation = HTTPExchange.Reservation(byteCount: byteCount, reader: reader)
+        exchange.reservation = HTTPExchange.Reservation(byteCount: byteCount) { reader.resume(returning: $0) }
         grantReservation()
     }
 
@@ -87,6 +87,6 @@ extension HTTPConnection {
         exchange.reservation = nil
         exchange.reservedByteCount = reservation.byteCount
         countHeld()
-        reservation.reader.resume(returning: .success(()))
+        reservation.reader(.success(()))
     }
 }

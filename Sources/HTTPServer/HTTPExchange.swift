@@ -16,7 +16,8 @@ struct HTTPExchange {
     var response = ResponseProgress.none
     /// Who waits until the connection takes more bytes.
     var writer: Writer?
-    typealias Writer = CheckedContinuation<Result<Int, HTTPResponseWriteError>, Never>
+    /// Not a continuation: its size is known only at run time, and so would be the place of each field of the connection.
+    typealias Writer = (Result<Int, HTTPResponseWriteError>) -> Void
 
     /// Of the request's body, if it is collected.
     var collectedByteCount = 0
@@ -26,7 +27,7 @@ struct HTTPExchange {
     var reservation: Reservation?
     struct Reservation {
         var byteCount: Int
-        var reader: CheckedContinuation<Result<Void, HTTPBodyError>, Never>
+        var reader: (Result<Void, HTTPBodyError>) -> Void
     }
     /// What the handler is making of the response and has not written.
     var producedByteCount = 0
@@ -51,8 +52,8 @@ struct HTTPExchange {
         task?.cancel()
         // A body that has arrived whole stays readable.
         body?.fail(.connectionClosed)
-        reservation?.reader.resume(returning: .failure(.connectionClosed))
-        writer?.resume(returning: .failure(.connectionClosed))
+        reservation?.reader(.failure(.connectionClosed))
+        writer?(.failure(.connectionClosed))
     }
 }
 

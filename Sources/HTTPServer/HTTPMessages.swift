@@ -62,13 +62,13 @@ package enum HTTPBodyError: Error, Sendable, Equatable {
 /// What the handler answers.
 package struct HTTPResponse: Sendable {
     package var status: HTTPResponseStatus
-    package var headers: HTTPHeaders
+    package var headers: HTTPResponseHeaders
     package var body: HTTPResponseBody
     /// Close the connection after this response.
     package var closesConnection: Bool
 
     package init(
-        status: HTTPResponseStatus, headers: HTTPHeaders, body: HTTPResponseBody = .none, closesConnection: Bool = false
+        status: HTTPResponseStatus, headers: HTTPResponseHeaders, body: HTTPResponseBody = .none, closesConnection: Bool = false
     ) {
         self.status = status
         self.headers = headers
@@ -78,8 +78,7 @@ package struct HTTPResponse: Sendable {
 }
 
 package enum HTTPResponseBody: Sendable {
-    /// No bytes follow. To HEAD the handler sets `Content-Length` itself where it means the length of what GET would send; otherwise
-    /// the server writes `Content-Length: 0` where the status allows a body.
+    /// No bytes follow. The server writes `Content-Length: 0` where the status allows a body, but not to a HEAD.
     case none
     /// No bytes follow, as the request was a HEAD; the server sets `Content-Length` to what GET would send.
     case omitted(byteCount: UInt64)

@@ -38,13 +38,16 @@ extension HTTPRequestHeadFields {
         method = head.method
         target = head.uri
         isHTTP10 = head.version == .http1_0
-        headers = Self.trimmed(head.headers)
+        headers = head.headers
         framing = .length(0)
         keepsAlive = head.isKeepAlive
         var hostCount = 0
         var contentLength: UInt64?
         var isChunked = false
-        for (name, value) in headers {
+        var isPadded = false
+        for (name, sent) in headers {
+            let value = Self.trimmed(sent)
+            isPadded = isPadded || value.utf8.count != sent.utf8.count
             if value.utf8.count > Self.nonASCIIByteCountMax, value.utf8.count(where: { $0 >= 0x80 }) > Self.nonASCIIByteCountMax
             {
                 return nil
@@ -71,6 +74,7 @@ extension HTTPRequestHeadFields {
                 break
             }
         }
+        if isPadded { headers = HTTPHeaders(headers.map { ($0, Self.trimmed($1)) }) }
         guard hostCount == 1 || (isHTTP10 && hostCount == 0) else { return nil }
         guard !isChunked || (contentLength == nil && !isHTTP10) else { return nil }
         framing = isChunked ? .chunked : .length(contentLength ?? 0)
@@ -104,14 +108,11 @@ extension HTTPRequestHeadFields {
     }
 
     /// The decoder leaves the white space after a value, which is no part of it (RFC 9112, section 5.1).
-    private static func trimmed(_ headers: HTTPHeaders) -> HTTPHeaders {
-        let isSpace: (UInt8) -> Bool = { $0 == 0x20 || $0 == 0x09 }
-        guard headers.contains(where: { $0.value.utf8.last.map(isSpace) ?? false }) else { return headers }
-        return HTTPHeaders(
-            headers.map { name, value in
-                let end = value.utf8.lastIndex { !isSpace($0) }.map { value.utf8.index(after: $0) } ?? value.startIndex
-                return (name, String(value[..<end]))
-            })
+    private static func trimmed(_ value: String) -> String {
+        let bytes = value.utf8.span
+        var count = bytes.count
+        while count > 0, bytes[count - 1] == 0x20 || bytes[count - 1] == 0x09 { count -= 1 }
+        return count == bytes.count ? value : String(Substring(value.utf8.prefix(count)))
     }
 
     private static func isClose(_ option: String.UTF8View.SubSequence) -> Bool {
@@ -128,15 +129,5 @@ extension HTTPRequestHeadFields {
             length = length * 10 + UInt64(byte - UInt8(ascii: "0"))
         }
         return length
-    }
-}
-
-extension String {
-    /// Compares with a string of lower-case letters, digits and hyphens; `self` must hold no control characters.
-    func equalsIgnoringCase(_ lowercase: String) -> Bool {
-        let (own, expected) = (utf8.span, lowercase.utf8.span)
-        guard own.count == expected.count else { return false }
-        for index in own.indices where own[index] | 0x20 != expected[index] { return false }
-        return true
     }
 }

@@ -28,45 +28,28 @@ extension HTTPResponseStatus {
 }
 
 extension ByteBuffer {
-    /// Writes the head of a response, with the headers that are the server's to say: `Date` (unless the handler did), the length or
+    /// Writes the head of a response, with the headers that are the server's to say: `Date`, the length or
     /// transfer coding, `Connection`.
     mutating func write(
         headOf response: HTTPResponse, framing: HTTPResponseFraming, isHead: Bool, connection: HTTPConnectionOption,
         date: String
     ) {
-        let (status, headers) = (response.status, response.headers)
+        let (status, lines) = (response.status, response.headers.lines)
         // More than the status line and the server's own headers take.
-        var byteCountMax = 256 + status.reasonPhrase.utf8.count
-        for (name, value) in headers { byteCountMax += name.utf8.count + value.utf8.count + 4 }
+        let byteCountMax = 160 + status.reasonPhrase.utf8.count + lines.count
         writeText(byteCountMax: byteCountMax) { text in
             text.append("HTTP/1.1 ")
             text.append(UInt64(status.code))
             text.append(" ")
             text.append(fieldText: status.reasonPhrase)
             text.append("\r\n")
-            var declaredLength: String?
-            var hasDate = false
-            for (name, value) in headers {
-                switch name.utf8.count {
-                case 4 where name.equalsIgnoringCase("date"): hasDate = true
-                case 10 where name.equalsIgnoringCase("connection"): continue
-                case 14 where name.equalsIgnoringCase("content-length"):
-                    declaredLength = value
-                    continue
-                case 17 where name.equalsIgnoringCase("transfer-encoding"): continue
-                default: break
-                }
-                text.append(header: name, value)
-            }
-            if !hasDate { text.append(header: "Date", date) }
+            unsafe lines.withUnsafeBufferPointer { unsafe text.append(copying: $0) }
+            text.append("Date: ")
+            text.append(fieldText: date)
+            text.append("\r\n")
             switch framing {
             case .none:
-                // The handler may say what GET would send; to a GET it cannot, as nothing follows.
-                if let declaredLength, isHead || status == .notModified {
-                    text.append(header: "Content-Length", declaredLength)
-                } else if !isHead, status.allowsBody {
-                    text.append("Content-Length: 0\r\n")
-                }
+                if !isHead, status.allowsBody { text.append("Content-Length: 0\r\n") }
             case .length(let byteCount):
                 if status.allowsBody || status == .notModified {
                     text.append("Content-Length: ")
@@ -94,31 +77,5 @@ extension ByteBuffer {
         writeStaticString("\r\n")
         writeImmutableBuffer(bytes)
         writeStaticString("\r\n")
-    }
-}
-
-extension OutputSpan<UInt8> {
-    fileprivate mutating func append(header name: String, _ value: String) {
-        append(fieldText: name)
-        append(": ")
-        append(fieldText: value)
-        append("\r\n")
-    }
-
-    /// A value that came from a request's query may hold a line's end, which would split the response: control characters become spaces.
-    fileprivate mutating func append(fieldText text: String) {
-        var text = text
-        text.withUTF8 { text in
-            precondition(text.count <= freeCapacity, "a text is longer than its room")
-            unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
-                let room = unsafe UnsafeMutableBufferPointer(rebasing: buffer[initializedCount...])
-                // Over the pointers, as checks of each byte would keep the loop from being vectorized.
-                for index in text.indices {
-                    let byte = unsafe text[index]
-                    unsafe room[index] = (byte < 0x20 && byte != 0x09) || byte == 0x7F ? 0x20 : byte
-                }
-                initializedCount += text.count
-            }
-        }
     }
 }

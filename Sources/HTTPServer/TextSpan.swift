@@ -56,12 +56,8 @@ extension OutputSpan<UInt8> {
 
     /// Decimal digits, as many as it takes.
     package mutating func append(_ number: UInt64) {
-        var place: UInt64 = 1
-        while number / place >= 10 { place *= 10 }
-        while place > 0 {
-            append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / place % 10))
-            place /= 10
-        }
+        if number >= 10 { append(number / 10) }
+        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number % 10))
     }
 
     /// Hexadecimal digits in lower case, two for each byte, the most significant first.
@@ -82,5 +78,34 @@ extension OutputSpan<UInt8> {
         let letters = (digits + 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
         let text = digits + 0x3030_3030_3030_3030 + letters * UInt64(UInt8(ascii: "a") - UInt8(ascii: "0") - 10)
         unsafe withUnsafeBytes(of: text.bigEndian) { unsafe append(copying: $0.bindMemory(to: UInt8.self)) }
+    }
+}
+
+extension OutputSpan<UInt8> {
+    /// Control characters become spaces.
+    mutating func append(fieldText text: String) {
+        var text = text
+        text.withUTF8 { text in
+            precondition(text.count <= freeCapacity, "a text is longer than its room")
+            unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
+                let room = unsafe UnsafeMutableBufferPointer(rebasing: buffer[initializedCount...])
+                // Over the pointers, as checks of each byte would keep the loop from being vectorized.
+                for index in text.indices {
+                    let byte = unsafe text[index]
+                    unsafe room[index] = (byte < 0x20 && byte != 0x09) || byte == 0x7F ? 0x20 : byte
+                }
+                initializedCount += text.count
+            }
+        }
+    }
+}
+
+extension String {
+    /// Compares with a string of lower-case letters, digits and hyphens; `self` must hold no control characters.
+    func equalsIgnoringCase(_ lowercase: String) -> Bool {
+        let (own, expected) = (utf8.span, lowercase.utf8.span)
+        guard own.count == expected.count else { return false }
+        for index in own.indices where own[index] | 0x20 != expected[index] { return false }
+        return true
     }
 }

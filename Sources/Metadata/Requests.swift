@@ -437,7 +437,7 @@ package struct ListedObject: Hashable, Sendable {
 
 package struct ListObjectsPage: Hashable, Sendable {
     /// In key order.
-    package var objects: [ListedObject]
+    package var objects = ListedObjects()
     /// In order; each ends with the delimiter.
     package var commonPrefixes: [[UInt8]]
     /// More follow: the last key or common prefix of this page, to be given back as `startAfter`. `nil`: this was the last page.
@@ -446,7 +446,7 @@ package struct ListObjectsPage: Hashable, Sendable {
     package var unknownKeys: [ObjectKey] = []
 
     package init(objects: [ListedObject], commonPrefixes: [[UInt8]], nextStartAfter: [UInt8]?) {
-        self.objects = objects
+        for object in objects { self.objects.append(object) }
         self.commonPrefixes = commonPrefixes
         self.nextStartAfter = nextStartAfter
     }

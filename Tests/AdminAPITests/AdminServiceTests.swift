@@ -64,7 +64,8 @@ struct AdminServiceTests {
         let get = await ask(target)
         let head = await ask(target, method: .HEAD)
         #expect(head.response.status == get.response.status)
-        #expect(head.response.headers["Content-Length"] == ["\(get.body.utf8.count)"])
+        let length: UInt64? = if case .omitted(let byteCount) = head.response.body { byteCount } else { nil }
+        #expect(length == UInt64(get.body.utf8.count))
         #expect(head.body == "")
     }
 

@@ -1,4 +1,5 @@
 import AdminAPI
+import HTTPServer
 import LogTestKit
 import NIOHTTP1
 import Synchronization

@@ -38,7 +38,7 @@ struct OperationBench {
 
     struct Answer {
         var status: Int
-        var headers: HTTPHeaders
+        var headers: HTTPResponseHeaders
         var text: String
 
         var code: String { text.split(separator: "\"code\":\"").last?.split(separator: "\"").first.map(String.init) ?? "" }

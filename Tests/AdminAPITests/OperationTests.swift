@@ -1,5 +1,6 @@
 import AdminAPI
 import AdminDocuments
+import HTTPServer
 import LogTestKit
 import Metadata
 import NIOHTTP1

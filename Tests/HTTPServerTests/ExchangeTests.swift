@@ -163,7 +163,7 @@ import Testing
     func bodiless() async throws {
         try await withServer(answer: { request in
             switch request.target {
-            case "/head": HTTPResponse(status: .ok, headers: ["Content-Length": "1234"])
+            case "/head": HTTPResponse(status: .ok, headers: [:], body: .omitted(byteCount: 1234))
             case "/bytes": .text("body")
             case "/streamed":
                 HTTPResponse(

@@ -126,12 +126,24 @@ package struct KeyScan<Reader: KeyValueReader> {
     /// The object key under the cursor.
     /// - Throws: `.corruption` when no key of ours looks like it.
     package func objectKey() throws(MetadataReadError) -> [UInt8] {
-        let key: [UInt8]? = cursor.withKey { bytes in
-            guard let range = KeySchema.escapedKeyRange(in: bytes) else { return nil }
-            return bytes.containsZero(range) ? KeySchema.unescape(bytes, range) : bytes.copy(range)
-        }
-        guard let key else { throw .failed(MetadataError(.corruption, "a key in the store is malformed")) }
+        var key: [UInt8] = []
+        try readObjectKey(into: &key)
         return key
+    }
+
+    /// The same into memory that is there already.
+    package func readObjectKey(into key: inout [UInt8]) throws(MetadataReadError) {
+        let isWellFormed = cursor.withKey { bytes in
+            guard let range = KeySchema.escapedKeyRange(in: bytes) else { return false }
+            if bytes.containsZero(range) {
+                guard let unescaped = KeySchema.unescape(bytes, range) else { return false }
+                key = unescaped
+            } else {
+                key.replaceContents(with: bytes.extracting(range), byteCount: range.count)
+            }
+            return true
+        }
+        guard isWellFormed else { throw .failed(MetadataError(.corruption, "a key in the store is malformed")) }
     }
 
     /// To the next entry, of the same key or another.

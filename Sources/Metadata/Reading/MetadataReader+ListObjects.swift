@@ -35,6 +35,10 @@ extension MetadataReader {
         if request.delimiter.isEmpty { partial.page.objects.reserveCapacity(countMax) }
         var hiddenCount = 0
         var texts = ListedTexts()
+        // The key of the last item, or its common prefix. All keys are read into this one buffer, which the page gets only at the end:
+        // shared earlier, it would be copied for each.
+        var key = partial.page.nextStartAfter ?? []
+        defer { partial.page.nextStartAfter = scan.isValid && !key.isEmpty ? key : nil }
         while scan.isValid {
             guard hiddenCount < partial.hiddenCountMax else {
                 partial.place = .at(scan.cursor.copiedKey)
@@ -49,9 +53,8 @@ extension MetadataReader {
                 continue
             case .unknown?:
                 guard partial.page.count < countMax else { return }
-                let key = try scan.objectKey()
+                key = try scan.objectKey()
                 partial.page.unknownKeys.append(ObjectKey(validated: key))
-                partial.page.nextStartAfter = key
                 try scan.skipKey()
                 continue
             }
@@ -62,18 +65,22 @@ extension MetadataReader {
             }
             // Something follows the last item, which the page names.
             guard partial.page.count < countMax else { return }
-            let key = try scan.objectKey()
+            try scan.readObjectKey(into: &key)
             if let folder = range.commonPrefix(of: key) {
                 partial.page.commonPrefixes.append(folder)
-                partial.page.nextStartAfter = folder
+                key = folder
                 try scan.skip(folder: folder)
             } else {
-                partial.page.objects.append(try scan.cursor.listed(head, key: key, texts: &texts))
-                partial.page.nextStartAfter = key
+                if try scan.cursor.decodeValue({ bytes throws(RecordDamage) in try texts.read(head, in: bytes) }) {
+                    partial.page.objects.use(ListedObjects.Texts(owner: texts.owner, storageClass: texts.storageClass))
+                }
+                let fields = ListedObjects.Fields(
+                    etag: head.etag, size: head.size, lastModifiedMilliseconds: head.modifiedMilliseconds,
+                    checksumAlgorithm: head.checksumAlgorithm, checksumKind: head.checksumKind)
+                partial.page.objects.append(key: key.span, fields)
                 try bucket.versioning == .unversioned ? scan.next() : scan.skipKey()
             }
         }
-        partial.page.nextStartAfter = nil
     }
 }
 
@@ -88,16 +95,20 @@ extension ListObjectsPage {
 package struct ListedTexts {
     package private(set) var owner = Owner(canonicalID: "", displayName: "")
     package private(set) var storageClass: String?
-    private var lengths: (UInt16, UInt16, UInt16) = (0, 0, VersionRecord.Layout.absentLength)
+    /// Nil: none were read yet.
+    private var lengths: (UInt16, UInt16, UInt16)?
     private var bytes: [UInt8] = []
 
     package init() {}
 
     /// Takes the texts of the record whose front is `head`.
-    package mutating func read(_ head: VersionRecordHead, in record: RawSpan) throws(RecordDamage) {
-        if head.textLengths == lengths, record.extracting(head.textsRange).starts(with: bytes) { return }
+    /// - Returns: whether they are the first, or others than before.
+    @discardableResult
+    package mutating func read(_ head: VersionRecordHead, in record: RawSpan) throws(RecordDamage) -> Bool {
+        if let lengths, head.textLengths == lengths, record.extracting(head.textsRange).starts(with: bytes) { return false }
         (owner, storageClass) = (try head.owner(in: record), try head.storageClass(in: record))
         (lengths, bytes) = (head.textLengths, record.copy(head.textsRange))
+        return true
     }
 }
 
@@ -106,7 +117,7 @@ extension KeyValueCursor {
     func listed(
         _ head: VersionRecordHead, key: [UInt8], texts: inout ListedTexts
     ) throws(MetadataReadError) -> ListedObject {
-        try decodeValue { bytes throws(RecordDamage) in try texts.read(head, in: bytes) }
+        _ = try decodeValue { bytes throws(RecordDamage) in try texts.read(head, in: bytes) }
         return ListedObject(
             key: ObjectKey(validated: key), etag: head.etag, size: head.size,
             lastModifiedMilliseconds: head.modifiedMilliseconds, storageClass: texts.storageClass,

@@ -54,7 +54,7 @@ extension S3Operations {
     func putObjectACL(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let info = try await objectInfo(request)
         let list = try await requestedList(request, owner: owner(of: info, request))
-        var headers = HTTPHeaders()
+        var headers = HTTPResponseHeaders()
         headers.addVersion(info.versionID, info.bucketVersioning)
         // As above: a list from before is kept for the day when the bucket has lists again.
         if request.ownership != .bucketOwnerEnforced, list.text != info.attributes.accessControlList {

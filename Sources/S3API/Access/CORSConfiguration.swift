@@ -1,5 +1,6 @@
+package import HTTPServer
 package import NIOCore
-package import NIOHTTP1
+import NIOHTTP1
 
 /// Which pages of other origins a browser may let use a bucket (S3 API reference, "CORSConfiguration").
 ///
@@ -89,14 +90,14 @@ package struct CORSConfiguration: Sendable, Equatable {
     /// What a browser is told, if a rule allows the request: the first one that does.
     ///
     /// - Parameter headers: in lower case: those that the page wants to send.
-    package func responseHeaders(origin: String, method: String, headers: [String] = []) -> HTTPHeaders? {
+    package func responseHeaders(origin: String, method: String, headers: [String] = []) -> HTTPResponseHeaders? {
         let rule = rules.first { rule in
             rule.methods.contains(method) && rule.origins.contains { Self.matches(origin, $0) }
                 && headers.allSatisfy { header in rule.headers.contains { Self.matches(header, $0) } }
         }
         guard let rule else { return nil }
         let allowsAll = rule.origins.contains("*")
-        var response = HTTPHeaders()
+        var response = HTTPResponseHeaders()
         response.add(name: "Access-Control-Allow-Origin", value: allowsAll ? "*" : origin)
         if !allowsAll { response.add(name: "Access-Control-Allow-Credentials", value: "true") }
         response.add(name: "Access-Control-Allow-Methods", value: rule.methods.joined(separator: ", "))

@@ -73,7 +73,7 @@ package struct BodyDigester: Sendable {
         chunk = SHA256()
         let stringToSign = StringToSign.chunk(
             previousSignature: previousSignature, chunkHash: hash, timestamp: context.timestamp, scope: context.scope)
-        guard let code = Hexadecimal.decode(signature.span), context.key.isValid(signature: code, for: stringToSign) else {
+        guard context.key.isValid(signature: signature.span, for: stringToSign) else {
             throw .chunkSignatureMismatch
         }
         previousSignature = signature
@@ -84,8 +84,7 @@ package struct BodyDigester: Sendable {
             let stringToSign = StringToSign.trailers(
                 previousSignature: previousSignature, trailers: trailers.canonical, timestamp: context.timestamp,
                 scope: context.scope)
-            guard let signature = trailers.signature, let code = Hexadecimal.decode(signature.span),
-                context.key.isValid(signature: code, for: stringToSign)
+            guard let signature = trailers.signature, context.key.isValid(signature: signature.span, for: stringToSign)
             else { throw .chunkSignatureMismatch }
         }
         guard trailers.fields.map(\.name).sorted() == plan.trailerNames.sorted() else { throw .trailerMalformed }

@@ -35,7 +35,9 @@ extension AdmittedRequest {
             plan.byteCountMax = min(plan.byteCountMax, policy.byteCountMax)
         }
         self.plan = plan
-        for name in Self.keptHeaderNames { headers.add(name, ifPresent: request.headers.first(name: name)) }
+        for name in Self.keptHeaderNames {
+            if let value = request.headers.first(name: name) { headers.add(name: name, value: value) }
+        }
         let consistency = try S3Consistency([:], isAnonymous: identity.isAnonymous, reads: configuration.readConsistency)
         self.request = S3Request(
             operation: .putObject, method: request.method, bucket: target.bucket, key: Array(key.utf8), query: S3Query(),

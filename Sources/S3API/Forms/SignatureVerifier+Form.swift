@@ -47,7 +47,7 @@ extension SignatureVerifier {
         let (scope, signature) = (try scope(of: form), try form.required("X-Amz-Signature"))
         // A form may name any day, so its key is not kept.
         let key = SigningKey(secretKey: credential.secretKey, scope: scope)
-        guard let code = Hexadecimal.decode(signature.utf8.span), key.isValid(signature: code, for: Array(policy.utf8)) else {
+        guard key.isValid(signature: signature.utf8.span, for: Array(policy.utf8)) else {
             throw .formSignatureMismatch(accessKey: scope.accessKey, policy: policy, signature: signature)
         }
     }

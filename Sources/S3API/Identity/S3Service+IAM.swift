@@ -27,7 +27,7 @@ extension S3Service {
     func answerIAM(
         _ request: HTTPRequest, requestID: String
     ) async -> (response: HTTPResponse, action: String?, error: String?) {
-        let headers: HTTPHeaders = ["Content-Type": "text/xml"]
+        let headers: HTTPResponseHeaders = ["Content-Type": "text/xml"]
         var action: String?
         do throws(IAMError) {
             let call: IAMCall

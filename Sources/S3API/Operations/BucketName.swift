@@ -34,17 +34,21 @@ package enum BucketName {
         guard isAlphanumeric(bytes[0]), isAlphanumeric(bytes[bytes.count - 1]) else {
             return name.utf8.allSatisfy(isAllowed) ? .end : .character
         }
+        var isOneWord = true
         for position in bytes.indices {
             let byte = bytes[position]
             switch byte {
-            case UInt8(ascii: "-"): continue
+            case UInt8(ascii: "-"): isOneWord = false
             case UInt8(ascii: "."):
                 // Labels of a DNS name: neither empty nor with a hyphen at an end.
                 guard isAlphanumeric(bytes[position - 1]), isAlphanumeric(bytes[position + 1]) else { return .label }
+                isOneWord = false
             default:
                 guard isAlphanumeric(byte) else { return .character }
             }
         }
+        // Each address, reserved prefix and reserved suffix has a dot or a hyphen.
+        if isOneWord { return nil }
         if isIPv4Address(name) { return .address }
         let isReserved = reservedPrefixes.contains { name.hasPrefix($0) } || reservedSuffixes.contains { name.hasSuffix($0) }
         return isReserved ? .reserved : nil

@@ -32,7 +32,7 @@ extension S3Operations {
     }
 
     private static func answer(_ result: PutObjectResult, partCount: Int, _ request: S3Request) -> HTTPResponse {
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.addVersion(result.versionID, result.bucketVersioning)
         var document = XMLWriter(root: "CompleteMultipartUploadResult")
         document.element("Location", request.objectAddress)

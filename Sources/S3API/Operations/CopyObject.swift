@@ -108,7 +108,7 @@ extension S3Operations {
     // MARK: The answer
 
     private static func answer(_ result: PutObjectResult, source: ObjectInfo) -> HTTPResponse {
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.addVersion(result.versionID, result.bucketVersioning)
         headers.addCopySource(source)
         var document = XMLWriter(root: "CopyObjectResult")

@@ -116,7 +116,7 @@ extension S3Operations {
     }
 }
 
-extension HTTPHeaders {
+extension HTTPResponseHeaders {
     /// Which version was copied, where the source's bucket has ever been versioned.
     mutating func addCopySource(_ source: ObjectInfo) {
         if source.bucketVersioning != .unversioned {

@@ -20,7 +20,7 @@ extension S3Operations {
     package func createMultipartUpload(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let checksum = try UploadChecksum(request.headers)
         let uploadID = try await startUpload(request)
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.add("x-amz-checksum-algorithm", ifPresent: checksum?.algorithm.name)
         headers.add("x-amz-checksum-type", ifPresent: checksum?.kind.name)
         var document = XMLWriter(root: "InitiateMultipartUploadResult")

@@ -9,7 +9,7 @@ extension S3Operations {
         let result = try await request.answering { () async throws(MetadataError) in
             try await engine.deleteObject(target, consistency: request.write)
         }
-        var headers = HTTPHeaders()
+        var headers = HTTPResponseHeaders()
         if result.isDeleteMarker { headers.add(name: "x-amz-delete-marker", value: "true") }
         headers.add("x-amz-version-id", ifPresent: result.versionID?.text)
         return HTTPResponse(status: .noContent, headers: headers)

@@ -5,14 +5,15 @@ package import Metadata
 extension ETag {
     /// 32 digits, a hyphen and five digits.
     static let unquotedByteCountMax = 38
+    static let quotedByteCountMax = unquotedByteCountMax + 2
 
     /// In quotes, as headers show it.
-    package var quoted: String {
-        String(asciiByteCountMax: Self.unquotedByteCountMax + 2) { text in
-            text.append(UInt8(ascii: "\""))
-            writeUnquoted(to: &text)
-            text.append(UInt8(ascii: "\""))
-        }
+    package var quoted: String { String(asciiByteCountMax: Self.quotedByteCountMax) { writeQuoted(to: &$0) } }
+
+    func writeQuoted(to text: inout OutputSpan<UInt8>) {
+        text.append("\"")
+        writeUnquoted(to: &text)
+        text.append("\"")
     }
 
     /// As listings of other interfaces show it.

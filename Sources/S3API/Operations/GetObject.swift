@@ -17,19 +17,19 @@ extension S3Operations {
     /// Answers when the state is here that the request asks for.
     private func waiting(
         _ request: S3Request, for read: ObjectRead,
-        _ answer: @escaping @Sendable (S3Request, ObjectRead) throws(S3Error) -> S3Answer
+        _ answer: @escaping @Sendable (S3Request, ObjectRead, ReadOptions) throws(S3Error) -> S3Answer
     ) throws(S3Error) -> S3Answer {
         if let moment = request.moment, !request.query.contains("versionId") {
             return .later { [self] () async throws(S3Error) in try await perform(try await findingVersion(request, at: moment))
             }
         }
         let mustWait = try request.answering { () throws(MetadataError) in try engine.mustWait(toRead: request.read) }
-        if mustWait { return .afterWaiting { request throws(S3Error) in try answer(request, read) } }
-        return try answer(request, read)
+        if mustWait { return .afterWaiting { request, options throws(S3Error) in try answer(request, read, options) } }
+        return try answer(request, read, request.read)
     }
 
-    private func getObject(_ request: S3Request, _ read: ObjectRead) throws(S3Error) -> S3Answer {
-        let target = read.target(for: request)
+    private func getObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
+        let target = read.target(options)
         let atHand = try request.answering { () throws(MetadataError) in try engine.objectAtHand(target) }
         if let atHand {
             try access.check(atHand.info, for: request)
@@ -37,9 +37,9 @@ extension S3Operations {
             return .now(try read.response(to: atHand.info, atHand.bytes))
         }
         return .later { [self] () async throws(S3Error) in
-            try await retryingLookup(request) { request throws(S3Error) in
+            try await retryingLookup(request.reading(options)) { request throws(S3Error) in
                 let found = try await request.answering { () async throws(MetadataError) in
-                    try await engine.getObjectReader(read.target(for: request))
+                    try await engine.getObjectReader(read.target(request.read))
                 }
                 try access.check(found.info, for: request)
                 try found.info.requireBytes()
@@ -48,14 +48,16 @@ extension S3Operations {
         }
     }
 
-    private func headObject(_ request: S3Request, _ read: ObjectRead) throws(S3Error) -> S3Answer {
-        let target = read.target(for: request)
+    private func headObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
+        let target = read.target(options)
         let atHand = try request.answering { () throws(MetadataError) in try engine.headAtHand(target) }
         if let atHand {
             try access.check(atHand, for: request)
             return .now(try read.response(to: atHand, nil))
         }
-        return .later { [self] () async throws(S3Error) in try read.response(to: try await objectInfo(request), nil) }
+        return .later { [self] () async throws(S3Error) in
+            try read.response(to: try await objectInfo(request.reading(options)), nil)
+        }
     }
 
     /// The version that the request names, if the caller may do with it what the request is for.
@@ -121,6 +123,14 @@ extension S3Operations {
             offset += UInt64(piece.readableBytes)
             pieceByteCountMax = try await writer.write(piece)
         }
+    }
+}
+
+extension S3Request {
+    fileprivate func reading(_ options: ReadOptions) -> S3Request {
+        var request = self
+        request.read = options
+        return request
     }
 }
 

@@ -9,7 +9,7 @@ extension S3Operations {
         let page = try ObjectPartsPage(request.headers)
         let info = try await objectInfo(request)
 
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.add(name: "Last-Modified", value: HTTPDate.text(milliseconds: info.lastModifiedMilliseconds))
         headers.addVersion(info.versionID, info.bucketVersioning)
         var document = XMLWriter(root: "GetObjectAttributesResponse")

@@ -57,7 +57,7 @@ extension XMLWriter {
     fileprivate mutating func version(_ version: ListedVersion, encodesURL: Bool) {
         let object = version.object
         raw(version.isDeleteMarker ? "<DeleteMarker><Key>" : "<Version><Key>")
-        if encodesURL { urlEncoded(object.key.bytes) } else { text(object.key.bytes) }
+        self.key(object.key.bytes.span, encodesURL: encodesURL)
         raw("</Key><VersionId>")
         text(version.versionID.text)
         raw(version.isLatest ? "</VersionId><IsLatest>true</IsLatest>" : "</VersionId><IsLatest>false</IsLatest>")

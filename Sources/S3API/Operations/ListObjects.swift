@@ -67,7 +67,8 @@ extension S3Operations {
 extension ListObjectsPage {
     /// Bytes that the document will take, roughly, so that it is written without being moved.
     fileprivate var byteCountEstimate: Int {
-        let keyByteCount = objects.reduce(0) { $0 + $1.key.bytes.count } + commonPrefixes.reduce(0) { $0 + $1.count }
+        let keyByteCount =
+            objects.keyByteCount + commonPrefixes.reduce(0) { $0 + $1.count }
         return 1024 + keyByteCount + 420 * objects.count + 60 * commonPrefixes.count
     }
 }
@@ -84,14 +85,19 @@ extension XMLWriter {
     }
 
     /// The keys of ListObjects. Each write to the buffer costs as much as fifty bytes of it, so that a key has few.
-    fileprivate mutating func contents(_ objects: [ListedObject], encodesURL: Bool, showsOwner: Bool) {
-        guard !objects.isEmpty else { return }
-        raw("<Contents><Key>")
-        for (index, object) in objects.enumerated() {
-            if encodesURL { urlEncoded(object.key.bytes) } else { text(object.key.bytes) }
-            let isPlain = !showsOwner && object.storageClass == nil
-            let end: StaticString = index == objects.count - 1 ? "</Contents>" : "</Contents><Contents><Key>"
-            piece(byteCountMax: 384) { text in
+    fileprivate mutating func contents(_ objects: ListedObjects, encodesURL: Bool, showsOwner: Bool) {
+        objects.forEachInPlace { key, object, texts in
+            let isKeyPlain = URLEscape.isPlain(key)
+            let isEndPlain = !showsOwner && texts.storageClass == nil
+            if !isKeyPlain {
+                raw("<Contents><Key>")
+                self.key(key, encodesURL: encodesURL)
+            }
+            piece(byteCountMax: 384 + key.count) { text in
+                if isKeyPlain {
+                    text.append("<Contents><Key>")
+                    text.append(copying: key)
+                }
                 text.append("</Key><LastModified>")
                 ISODate.write(milliseconds: object.lastModifiedMilliseconds, to: &text)
                 text.append("</LastModified><ETag>&quot;")
@@ -101,14 +107,14 @@ extension XMLWriter {
                 text.append("<Size>")
                 text.append(object.size)
                 text.append("</Size>")
-                guard isPlain else { return }
+                guard isEndPlain else { return }
                 text.append(Self.standardClass)
-                text.append(end)
+                text.append("</Contents>")
             }
-            if isPlain { continue }
-            if showsOwner { owner(object.owner) }
-            storageClass(object.storageClass)
-            raw(end)
+            if isEndPlain { return }
+            if showsOwner { owner(texts.owner) }
+            storageClass(texts.storageClass)
+            raw("</Contents>")
         }
     }
 

@@ -1,4 +1,4 @@
-import HTTPServer
+package import HTTPServer
 package import Metadata
 import NIOCore
 package import NIOHTTP1
@@ -10,20 +10,20 @@ package final class ObjectRead: Sendable {
     private let query: S3Query
     private let partNumber: UInt16?
 
-    /// As `target`, in a state as new as the request asks for now.
-    func target(for request: S3Request) -> GetObject {
+    /// As `target`, in a state as new as the options ask for.
+    func target(_ options: ReadOptions) -> GetObject {
         var target = target
-        target.read = request.read
+        target.read = options
         return target
     }
 
     package enum Plan: Sendable {
-        case notModified(HTTPHeaders)
+        case notModified(HTTPResponseHeaders)
         /// 200 or 206 with these bytes of the object.
-        case send(HTTPResponseStatus, HTTPHeaders, Range<UInt64>)
+        case send(HTTPResponseStatus, HTTPResponseHeaders, Range<UInt64>)
     }
 
-    package init(_ request: S3Request) throws(S3Error) {
+    package init(_ request: borrowing S3Request) throws(S3Error) {
         target = try GetObject(request)
         partNumber = try request.partNumber()
         headers = request.headers
@@ -41,13 +41,13 @@ package final class ObjectRead: Sendable {
         case .proceed: break
         case .failed(let condition): throw .preconditionFailed(condition)
         case .notModified:
-            var response = HTTPHeaders()
+            var response = HTTPResponseHeaders()
             response.addValidators(info)
             return .notModified(response)
         }
         let range = try requestedRange(info)
         let isChecksumWanted = range == nil && headers.first(name: "x-amz-checksum-mode")?.uppercased() == "ENABLED"
-        var response = HTTPHeaders(whole: info, withChecksum: isChecksumWanted)
+        var response = HTTPResponseHeaders(whole: info, withChecksum: isChecksumWanted)
         if partNumber != nil, !info.parts.isEmpty {
             response.add(name: "x-amz-mp-parts-count", value: String(info.parts.count))
         }

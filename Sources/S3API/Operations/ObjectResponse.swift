@@ -1,13 +1,13 @@
+import HTTPServer
 import Metadata
-import NIOHTTP1
 import TextFormats
 
 /// The headers of replies about one version of an object.
-extension HTTPHeaders {
+extension HTTPResponseHeaders {
     /// What GetObject and HeadObject say of it, besides length, range and checksum.
     mutating func add(_ info: ObjectInfo) {
-        add(name: "ETag", value: info.etag.quoted)
-        add(name: "Last-Modified", value: HTTPDate.text(milliseconds: info.lastModifiedMilliseconds))
+        add(info.etag)
+        add(lastModifiedMilliseconds: info.lastModifiedMilliseconds)
         addVersion(info.versionID, info.bucketVersioning)
         let attributes = info.attributes
         add(name: "Content-Type", value: attributes.contentType ?? "binary/octet-stream")
@@ -25,19 +25,25 @@ extension HTTPHeaders {
     }
 
     /// The headers of a whole object.
-    init(whole info: ObjectInfo, withChecksum: Bool) {
+    init(whole info: borrowing ObjectInfo, withChecksum: Bool) {
         self.init()
-        // With those that the front and the HTTP server add.
-        reserveCapacity(16)
         add(info)
         add(name: "Accept-Ranges", value: "bytes")
         if withChecksum { addChecksum(info.checksum, partCount: Swift.max(1, info.parts.count)) }
     }
 
+    private mutating func add(_ etag: ETag) {
+        add(name: "ETag", byteCountMax: ETag.quotedByteCountMax) { etag.writeQuoted(to: &$0) }
+    }
+
+    private mutating func add(lastModifiedMilliseconds milliseconds: UInt64) {
+        add(name: "Last-Modified", byteCountMax: HTTPDate.byteCount) { HTTPDate.write(milliseconds: milliseconds, to: &$0) }
+    }
+
     /// What a 304 repeats of them (RFC 9110, section 15.4.5).
     mutating func addValidators(_ info: ObjectInfo) {
-        add(name: "ETag", value: info.etag.quoted)
-        add(name: "Last-Modified", value: HTTPDate.text(milliseconds: info.lastModifiedMilliseconds))
+        add(info.etag)
+        add(lastModifiedMilliseconds: info.lastModifiedMilliseconds)
         addVersion(info.versionID, info.bucketVersioning)
         add("Cache-Control", ifPresent: info.attributes.cacheControl)
         add("Expires", ifPresent: info.attributes.expires)
@@ -61,9 +67,7 @@ extension HTTPHeaders {
     /// What PutObject answers of the version it made.
     init(_ result: PutObjectResult) {
         self.init()
-        // With those that the front adds.
-        reserveCapacity(8)
-        add(name: "ETag", value: result.etag.quoted)
+        add(result.etag)
         addVersion(result.versionID, result.bucketVersioning)
         addChecksum(result.checksum, partCount: Int(result.etag.partCount))
     }
@@ -78,7 +82,7 @@ enum ResponseOverrides {
     ]
 
     /// - Throws: `InvalidArgument` for a value with control characters: it would end the header and begin another.
-    static func apply(_ query: S3Query, to response: inout HTTPHeaders) throws(S3Error) {
+    static func apply(_ query: S3Query, to response: inout HTTPResponseHeaders) throws(S3Error) {
         guard query.items.contains(where: { $0.name.hasPrefix("response-") }) else { return }
         for (parameter, header) in headers {
             guard let value = query.bytes(parameter) else { continue }

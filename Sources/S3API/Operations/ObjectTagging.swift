@@ -1,12 +1,12 @@
 package import HTTPServer
 package import Metadata
-package import NIOHTTP1
+import NIOHTTP1
 
 extension S3Operations {
     /// GetObjectTagging: an empty set for an object without tags.
     package func getObjectTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let info = try await objectInfo(request)
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.addVersion(info.versionID, info.bucketVersioning)
         return HTTPResponse(info.attributes.tags, headers: headers)
     }
@@ -29,8 +29,8 @@ extension S3Operations {
     }
 
     @discardableResult
-    package func setTagging(_ change: SetObjectTagging, _ request: S3Request) async throws(S3Error) -> HTTPHeaders {
-        var headers = HTTPHeaders()
+    package func setTagging(_ change: SetObjectTagging, _ request: S3Request) async throws(S3Error) -> HTTPResponseHeaders {
+        var headers = HTTPResponseHeaders()
         if request.right?.dependsOnObject == true {
             let info = try await objectInfo(request, newTags: change.tags)
             try await make(.setObjectTagging(change), ifStill: info, request)

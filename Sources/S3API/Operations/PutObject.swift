@@ -32,7 +32,7 @@ extension S3Operations {
 extension HTTPResponse {
     /// What PutObject answers.
     init(_ result: PutObjectResult) {
-        self.init(status: .ok, headers: HTTPHeaders(result))
+        self.init(status: .ok, headers: HTTPResponseHeaders(result))
     }
 }
 
@@ -44,7 +44,7 @@ final class PutDescription: Sendable {
     private let conditions: WriteConditions
     private let owner: Owner
 
-    init(_ request: S3Request, accessControlList: String) throws(S3Error) {
+    init(_ request: borrowing S3Request, accessControlList: String) throws(S3Error) {
         bucket = try request.bucketReference()
         key = try request.objectKey()
         var attributes = try ObjectAttributes(request.headers)

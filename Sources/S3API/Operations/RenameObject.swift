@@ -10,7 +10,7 @@ extension S3Operations {
     package func renameObject(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let source = try RenameSource(header: request.headers.first(name: RenameSource.header) ?? "", bucket: request.bucket)
         let result = try await access.repeating(request) { request throws(S3Error) in try await rename(source, request) }
-        var headers = HTTPHeaders()
+        var headers = HTTPResponseHeaders()
         headers.addVersion(result.versionID, result.bucketVersioning)
         return HTTPResponse(status: .ok, headers: headers)
     }
@@ -153,7 +153,7 @@ extension S3Operations {
             ("x-amz-storage-class", attributes.storageClass), ("x-amz-acl", cannedName),
         ] {
             arriving.headers.remove(name: name)
-            arriving.headers.add(name, ifPresent: value)
+            if let value { arriving.headers.add(name: name, value: value) }
         }
         _ = try await part(.renameObject, of: arriving, on: key, &bucket)
         guard !list.entries.isEmpty else { return }

@@ -77,7 +77,7 @@ extension S3Operations {
         guard byteCount <= byteCountMax else {
             throw refuse("\(byteCount) bytes in objects of at most 128 KiB, and \(byteCountMax)")
         }
-        return page.objects
+        return Array(page.objects)
     }
 }
 

@@ -104,11 +104,10 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
                     try await engine.putObject(put, consistency: request.write)
                 })
         case .afterWaiting(let answer):
-            var request = request
-            request.read = try await request.answering { () async throws(MetadataError) in
+            let read = try await request.answering { () async throws(MetadataError) in
                 try await engine.awaitRead(request.read)
             }
-            return try await response(try answer(request), to: request)
+            return try await response(try answer(request, read), to: request)
         case .later(let produce): return try await produce()
         }
     }
@@ -120,8 +119,8 @@ package enum S3Answer: Sendable {
     case now(HTTPResponse)
     /// The response is what `HTTPResponse.init(_: PutObjectResult)` makes of this write. Its body is inline.
     case put(PutObject)
-    /// The state that the request asks for is not known to be here. When it is, the closure answers the request, whose `read` says so.
-    case afterWaiting(@Sendable (S3Request) throws(S3Error) -> S3Answer)
+    /// The state that the request asks for is not known to be here. When it is, the closure answers the request, by options that say so.
+    case afterWaiting(@Sendable (S3Request, ReadOptions) throws(S3Error) -> S3Answer)
     /// A task makes the response.
     case later(@Sendable () async throws(S3Error) -> HTTPResponse)
 }

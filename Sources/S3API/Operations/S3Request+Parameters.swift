@@ -1,3 +1,4 @@
+import HTTPServer
 package import Metadata
 import NIOHTTP1
 
@@ -113,7 +114,7 @@ extension S3Request {
 
 extension GetObject {
     /// The version that the request names.
-    package init(_ request: S3Request) throws(S3Error) {
+    package init(_ request: borrowing S3Request) throws(S3Error) {
         self.init(
             bucket: try request.bucketReference(), key: try request.objectKey(), versionID: try request.versionID(),
             moment: request.moment, read: request.read)
@@ -122,7 +123,7 @@ extension GetObject {
 
 extension DeleteObject {
     /// What DeleteObject asks of the engine.
-    package init(_ request: S3Request) throws(S3Error) {
+    package init(_ request: borrowing S3Request) throws(S3Error) {
         self.init(
             bucket: try request.bucketReference(), key: try request.objectKey(), versionID: try request.versionID(),
             owner: request.objectOwner, conditions: try WriteConditions(deleteHeaders: request.headers))
@@ -182,7 +183,7 @@ extension XMLWriter {
     /// A key, prefix or marker, in the encoding that the listing was asked for.
     mutating func element(_ name: StaticString, key: [UInt8], encodesURL: Bool) {
         open(name)
-        if encodesURL { urlEncoded(key) } else { text(key) }
+        self.key(key.span, encodesURL: encodesURL)
         close(name)
     }
 
@@ -202,10 +203,10 @@ extension XMLWriter {
     }
 }
 
-extension HTTPHeaders {
+extension HTTPResponseHeaders {
     mutating func add(_ name: String, ifPresent value: String?) {
         if let value { add(name: name, value: value) }
     }
 
-    static let xml: HTTPHeaders = ["Content-Type": "application/xml"]
+    static let xml: HTTPResponseHeaders = ["Content-Type": "application/xml"]
 }

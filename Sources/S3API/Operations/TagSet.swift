@@ -131,7 +131,7 @@ extension S3Error {
 
 extension HTTPResponse {
     /// What GetObjectTagging and GetBucketTagging answer.
-    init(_ tags: [ResourceTag], headers: HTTPHeaders = .xml) {
+    init(_ tags: [ResourceTag], headers: HTTPResponseHeaders = .xml) {
         var document = XMLWriter(root: "Tagging")
         document.open("TagSet")
         for tag in tags {

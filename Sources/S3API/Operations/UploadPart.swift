@@ -30,7 +30,7 @@ extension S3Operations {
     /// UploadPart.
     package func uploadPart(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let part = try await storePart(request)
-        var headers: HTTPHeaders = ["ETag": part.etag.quoted]
+        var headers: HTTPResponseHeaders = ["ETag": part.etag.quoted]
         if let checksum = part.checksum {
             headers.add(name: checksum.algorithm.headerName, value: checksum.text(partCount: 1))
         }

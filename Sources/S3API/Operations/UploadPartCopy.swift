@@ -44,7 +44,7 @@ extension S3Operations {
     }
 
     private static func answer(_ part: PutPart, modifiedMilliseconds: UInt64, source: ObjectInfo) -> HTTPResponse {
-        var headers = HTTPHeaders.xml
+        var headers = HTTPResponseHeaders.xml
         headers.addCopySource(source)
         var document = XMLWriter(root: "CopyPartResult")
         document.element("LastModified", milliseconds: modifiedMilliseconds)

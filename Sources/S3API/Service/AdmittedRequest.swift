@@ -13,7 +13,8 @@ package struct AdmittedRequest {
     ///
     /// - Parameter named: is set as soon as the operation is known, for the sake of a request that is refused.
     package init(
-        _ request: HTTPRequest, requestID: String, configuration: S3ServiceConfiguration, verifier: SignatureVerifier,
+        _ request: borrowing HTTPRequest, requestID: String, configuration: borrowing S3ServiceConfiguration,
+        verifier: SignatureVerifier,
         operation named: inout S3Operation?
     ) throws(S3Error) {
         let now = configuration.clock()

@@ -7,7 +7,7 @@ struct S3Consistency {
     static let readHeader = "x-rustfs-read-consistency"
     static let minimumIndexHeader = "x-rustfs-min-index"
     static let writeHeader = "x-rustfs-write-consistency"
-    static let appliedIndexHeader = "x-rustfs-applied-index"
+    static let appliedIndexHeader: StaticString = "x-rustfs-applied-index"
     static let momentHeader = "x-rustfs-as-of"
 
     var read: ReadOptions
@@ -55,7 +55,7 @@ struct S3Consistency {
                 return .boundedStaleness(maxStalenessMilliseconds: bound)
             }
             throw .invalidArgument(
-                "The value must be linearizable, eventual, or bounded= and a number of milliseconds.", name: readHeader,
+                "The value must be linearizable, eventual, or bounded= and a number of milliseconds above 0.", name: readHeader,
                 value: value)
         }
     }

@@ -1,4 +1,5 @@
 import Metrics
+import NIOCore
 import NIOHTTP1
 import Synchronization
 
@@ -29,7 +30,7 @@ package final class S3Metrics: Sendable {
     ///   - operation: its name, which must not come from a client; nil: none could be told.
     ///   - error: the code of the error document.
     ///   - begin: when the request was there, but for what of its body is streamed.
-    func record(_ operation: String?, status: HTTPResponseStatus, error: String?, since begin: ContinuousClock.Instant) {
+    func record(_ operation: String?, status: HTTPResponseStatus, error: String?, since begin: NIODeadline) {
         let outcome = Outcome(operation: operation ?? "Unknown", status: status.code, error: error)
         let (counter, timer) = handlers.withLock { handlers in
             if let known = handlers[outcome] { return known }
@@ -38,7 +39,7 @@ package final class S3Metrics: Sendable {
             return made
         }
         counter.increment()
-        timer.record(duration: ContinuousClock.now - begin)
+        timer.recordNanoseconds((NIODeadline.now() - begin).nanoseconds)
     }
 
     private func makeHandlers(_ outcome: Outcome) -> (Counter, Metrics.Timer) {

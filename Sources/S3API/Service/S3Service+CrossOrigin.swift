@@ -37,7 +37,7 @@ extension S3Service {
     }
 
     /// What the answer to the request, whatever it is, says to the browser; empty: nothing, and the page does not see the answer.
-    func crossOriginHeaders(for request: HTTPRequest, origin: String) async -> HTTPHeaders {
+    func crossOriginHeaders(for request: HTTPRequest, origin: String) async -> HTTPResponseHeaders {
         let configuration = try? await crossOriginRules(for: request)
         var headers = configuration?.responseHeaders(origin: origin, method: request.method.rawValue) ?? [:]
         if configuration != nil { headers.addCrossOriginVary() }
@@ -57,7 +57,7 @@ extension S3Service {
     }
 }
 
-extension HTTPHeaders {
+extension HTTPResponseHeaders {
     /// Caches must not give one origin the answer to another.
     fileprivate mutating func addCrossOriginVary() {
         add(name: "Vary", value: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method")

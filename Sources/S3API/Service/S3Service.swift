@@ -15,6 +15,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     package let iam: IAMStore<Engine>
     let verifier: SignatureVerifier
     private let requestIDs: S3RequestIDs
+    private let constantHeaders: HTTPResponseHeaders
     private let metrics: S3Metrics
     package let operations: S3Operations<Engine>
     let hashing: S3HashingPool
@@ -41,6 +42,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
             acceptsVersion2: configuration.acceptsSignatureVersion2)
         self.hashing = hashing
         self.requestIDs = S3RequestIDs()
+        constantHeaders = ["x-amz-id-2": configuration.hostID, "Server": "rustfs-metadata"]
         self.metrics = S3Metrics(factory: metricsFactory)
         self.logger = logger
         audit = AuditLog(logger)
@@ -163,9 +165,8 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
                 engine.awaitRead(exchange.request.read) { result in
                     promise.complete { [self] in
                         reply(in: exchange) { () throws(S3Error) in
-                            var request = exchange.request
-                            request.read = try exchange.request.answering { () throws(MetadataError) in try result.get() }
-                            return try answer(request)
+                            let read = try exchange.request.answering { () throws(MetadataError) in try result.get() }
+                            return try answer(exchange.request, read)
                         }
                     }
                 }
@@ -249,7 +250,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
 
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse {
         let error = S3Error(reason)
-        metrics.record(nil, status: error.status, error: error.code, since: .now)
+        metrics.record(nil, status: error.status, error: error.code, since: .now())
         return errorResponse(error, method: .GET, target: "/", requestID: requestIDs.next())
     }
 
@@ -263,7 +264,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
                 "A request has failed.",
                 metadata: ["code": "\(error.code)", "status": "\(error.status.code)", "request-id": "\(requestID)"])
         }
-        var headers = HTTPHeaders()
+        var headers = HTTPResponseHeaders()
         for header in error.headers { headers.add(name: header.name, value: header.value) }
         // Neither HEAD nor 304 has a body: the status and the request id must do.
         var response = HTTPResponse(status: error.status, headers: headers, closesConnection: error.closesConnection)
@@ -279,15 +280,12 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
 
     /// The HTTP server adds `Date`.
     private func addCommonHeaders(_ response: inout HTTPResponse, requestID: String) {
-        // All at once: `add(name:value:)` checks each name, character by character.
-        var common: [(String, String)] = []
-        common.reserveCapacity(4)
-        common.append(("x-amz-request-id", requestID))
-        common.append(("x-amz-id-2", configuration.hostID))
-        common.append(("Server", "rustfs-metadata"))
+        response.headers.add(name: "x-amz-request-id", value: requestID)
+        response.headers.add(contentsOf: constantHeaders)
         // At least the state that was read or written: a client that asks for that much elsewhere sees it there.
-        if let index = engine.appliedIndex { common.append((S3Consistency.appliedIndexHeader, String(index))) }
-        response.headers.add(contentsOf: HTTPHeaders(common))
+        if let index = engine.appliedIndex {
+            response.headers.add(name: S3Consistency.appliedIndexHeader, byteCountMax: 20) { $0.append(index) }
+        }
     }
 }
 
@@ -330,13 +328,13 @@ extension S3Request {
 private struct S3Call: Sendable {
     let request: HTTPRequest
     let requestID: String
-    let begin = ContinuousClock.now
+    let begin = NIODeadline.now()
     /// Nil: the request names none.
     var operation: S3Operation?
     /// This node has a state of the cluster that was the newest after the request had come.
     var isNewest = false
     /// What a browser is told of its page's right to see the answer.
-    var crossOriginHeaders = HTTPHeaders()
+    var crossOriginHeaders = HTTPResponseHeaders()
 }
 
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.

@@ -266,13 +266,12 @@ package final class SignatureVerifier: Sendable {
         _ presented: PresentedSignature, key: SigningKey, method: HTTPMethod, target: S3Target, headers: SignedHeaders,
         payload: String
     ) throws(S3Error) {
-        let signature = Hexadecimal.decode(presented.signature.utf8.span) ?? []
         func attempt(_ path: CanonicalRequest.CanonicalPath) -> (isValid: Bool, canonical: [UInt8], stringToSign: [UInt8]) {
             let canonical = CanonicalRequest(
                 method: method, path: path, query: target.query, headers: headers, payloadHash: payload)
             let stringToSign = StringToSign.request(
                 canonicalRequest: canonical.bytes, timestamp: presented.timestampText, scope: presented.scope)
-            return (key.isValid(signature: signature, for: stringToSign), canonical.bytes, stringToSign)
+            return (key.isValid(signature: presented.signature.utf8.span, for: stringToSign), canonical.bytes, stringToSign)
         }
         let first = attempt(.encoded(target.path))
         if first.isValid || attempt(.asSent(target.rawPath)).isValid { return }

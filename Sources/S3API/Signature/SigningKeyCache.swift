@@ -1,4 +1,6 @@
 package import Crypto
+import HTTPServer
+import Metadata
 import Synchronization
 
 /// A key for one access key, day and region: `HMAC(HMAC(HMAC(HMAC("AWS4" + secret, date), region), service), "aws4_request")`.
@@ -30,13 +32,22 @@ package struct SigningKey: Sendable {
     }
 
     /// Compares in a time that does not depend on where the two differ.
-    package func isValid(signature: [UInt8], for stringToSign: [UInt8]) -> Bool {
-        // The library compares through generic collections, which takes as long as the hashes. The lengths are checked first.
-        unsafe sign(stringToSign).withUnsafeBytes { expected in
-            guard expected.count == signature.count else { return false }
-            var difference: UInt8 = 0
-            for index in signature.indices { difference |= unsafe expected[index] ^ signature[index] }
-            return difference == 0
+    /// - Parameter signature: hexadecimal digits of either case.
+    package func isValid(signature: Span<UInt8>, for stringToSign: [UInt8]) -> Bool {
+        // The library compares through generic collections, which takes as long as the hashes.
+        let expected = [64 of UInt8] { $0.append(hexadecimal: sign(stringToSign)) }
+        guard signature.count == expected.count else { return false }
+        var difference: UInt8 = 0
+        for index in expected.indices { difference |= expected[index] ^ ASCIICase.lower(signature[index]) }
+        return difference == 0
+    }
+}
+
+extension OutputSpan<UInt8> {
+    mutating func append(hexadecimal digest: SHA256Digest) {
+        // The span checks each read, and does not outlive the call.
+        unsafe digest.withUnsafeBytes { digest in
+            for word in 0..<4 { append(hexadecimal: unsafe digest.bytes.bigEndianUInt64(at: 8 * word)) }
         }
     }
 }

@@ -43,21 +43,25 @@ final class SigningProfile: Sendable {
         Substring(authorization.utf8.dropLast(signatureDigitCount))
     }
 
-    /// The values of the signed headers, in the order of their names. Nil if one is missing, empty, repeated, or has to be normalized first, and
-    /// if a header is not signed that must be.
-    private func signedValues(_ headers: HTTPHeaders) -> [String]? {
-        var values = Array(repeating: "", count: names.count)
-        var foundCount = 0
-        for (name, value) in headers {
+    /// Where the signed headers stand, in the order of their names, and the bytes of their values. Nil if one is missing, empty, repeated, or
+    /// has to be normalized first, and if a header is not signed that must be.
+    private func signedFields(_ headers: HTTPHeaders) -> (indices: [32 of HTTPHeaders.Index], byteCount: Int)? {
+        let end = headers.endIndex
+        var indices = [32 of HTTPHeaders.Index](repeating: end)
+        guard names.count <= indices.count else { return nil }
+        var (foundCount, byteCount) = (0, 0)
+        for index in headers.indices {
+            let (name, value) = headers[index]
             guard let place = names.firstIndex(where: { ASCIICase.equal($0, name) }) else {
                 if SignedHeaders.mustCover(name) { return nil }
                 continue
             }
-            guard values[place].isEmpty, !value.isEmpty, SignedHeaders.isCanonical(value) else { return nil }
-            values[place] = value
+            guard indices[place] == end, !value.isEmpty, SignedHeaders.isCanonical(value) else { return nil }
+            indices[place] = index
             foundCount += 1
+            byteCount += value.utf8.count
         }
-        return foundCount == names.count ? values : nil
+        return foundCount == names.count ? (indices, byteCount) : nil
     }
 
     /// Whether the headers are signed, in the simplest of all cases: each signed header is there once and in
@@ -65,12 +69,10 @@ final class SigningProfile: Sendable {
     ///
     /// - Parameter path: in canonical form, without a query.
     func signs(method: String, path: [UInt8], fields: RequestFields) -> Bool {
-        guard coversAuthentication, fields.amazonDate.hasPrefix(scope.date), let values = signedValues(fields.all),
-            let code = Hexadecimal.decode(
-                fields.authorization.utf8.span.extracting(last: Self.signatureDigitCount))
+        guard coversAuthentication, fields.amazonDate.hasPrefix(scope.date), let signed = signedFields(fields.all)
         else { return false }
         // Each name is there twice, with a separator; each value has a line's end.
-        let headersByteCount = values.reduce(2 * namesLine.utf8.count) { $0 + $1.utf8.count + 1 }
+        let headersByteCount = 2 * namesLine.utf8.count + signed.byteCount + names.count
         let byteCount = method.utf8.count + path.count + headersByteCount + fields.contentHash.utf8.count + 4
         let canonicalRequest = [UInt8](byteCountMax: byteCount) { text in
             text.append(copying: method)
@@ -80,7 +82,7 @@ final class SigningProfile: Sendable {
             for place in names.indices {
                 text.append(copying: names[place])
                 text.append(":")
-                text.append(copying: values[place])
+                text.append(copying: fields.all[signed.indices[place]].value)
                 text.append("\n")
             }
             text.append("\n")
@@ -94,11 +96,10 @@ final class SigningProfile: Sendable {
             text.append(copying: fields.amazonDate)
             text.append("\n")
             text.append(copying: scopeLine)
-            unsafe hash.finalize().withUnsafeBytes { digest in
-                for word in 0..<4 { text.append(hexadecimal: unsafe digest.bytes.bigEndianUInt64(at: 8 * word)) }
-            }
+            text.append(hexadecimal: hash.finalize())
         }
-        return key.isValid(signature: code, for: stringToSign)
+        return key.isValid(
+            signature: fields.authorization.utf8.span.extracting(last: Self.signatureDigitCount), for: stringToSign)
     }
 }
 

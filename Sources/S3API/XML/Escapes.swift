@@ -102,15 +102,30 @@ package enum XMLEscape {
 package enum URLEscape {
     private static let escapes: [Escape] = (0...UInt8.max).map { byte in
         switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"),
-            UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."), UInt8(ascii: "*"), UInt8(ascii: "/"):
-            return Escape([byte])
+        case _ where stays(byte): return Escape([byte])
         case UInt8(ascii: " "): return Escape("+".utf8)
         default:
             let digits = Hexadecimal.uppercaseDigits(of: byte)
             return Escape([UInt8(ascii: "%"), digits.0, digits.1])
         }
+    }
+
+    @inline(__always)
+    private static func stays(_ byte: UInt8) -> Bool {
+        switch byte {
+        // The digits follow "-", "." and "/".
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "-")...UInt8(ascii: "9"),
+            UInt8(ascii: "A")...UInt8(ascii: "Z"),
+            UInt8(ascii: "_"), UInt8(ascii: "*"):
+            true
+        default: false
+        }
+    }
+
+    /// No byte of it has an escape, here or in XML.
+    static func isPlain(_ text: Span<UInt8>) -> Bool {
+        for index in text.indices where !stays(text[index]) { return false }
+        return true
     }
 
     package static func write(_ text: Span<UInt8>, to buffer: inout ByteBuffer) {

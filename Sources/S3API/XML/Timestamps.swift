@@ -1,4 +1,5 @@
 import HTTPServer
+import Metadata
 
 /// A moment as civil date and time in UTC (proleptic Gregorian calendar), computed without Foundation.
 struct CivilTime {
@@ -13,15 +14,17 @@ struct CivilTime {
     var weekday: Int
 
     /// - Parameter milliseconds: since 1970-01-01T00:00:00Z. Beyond the year 9999 the last moment of it is meant.
+    @inline(__always)
     init(milliseconds: UInt64) {
         let bounded = min(milliseconds, 253_402_300_799_999)
-        let days = Int(bounded / 86_400_000)
-        let rest = Int(bounded % 86_400_000)
-        millisecond = rest % 1000
-        second = rest / 1000 % 60
-        minute = rest / 60_000 % 60
-        hour = rest / 3_600_000
-        weekday = (days + 4) % 7
+        // Without a sign, a division by a constant is one multiplication.
+        let days = UInt32(bounded / 86_400_000)
+        let rest = UInt32(bounded % 86_400_000)
+        millisecond = Int(rest % 1000)
+        second = Int(rest / 1000 % 60)
+        minute = Int(rest / 60_000 % 60)
+        hour = Int(rest / 3_600_000)
+        weekday = Int((days + 4) % 7)
         // Days to date with years that begin in March, so that the leap day comes last (H. Hinnant, "chrono-compatible
         // low-level date algorithms", civil_from_days).
         let shifted = days + 719_468
@@ -30,9 +33,9 @@ struct CivilTime {
         let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
         let monthFromMarch = (5 * dayOfYear + 2) / 153
-        day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
-        month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+        day = Int(dayOfYear - (153 * monthFromMarch + 2) / 5 + 1)
+        month = Int(monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9)
+        year = Int(yearOfEra + era * 400 + (month <= 2 ? 1 : 0))
     }
 
     /// Milliseconds since 1970; `nil` for a date that does not exist or lies before 1970.
@@ -59,27 +62,26 @@ package enum HTTPDate {
     private static let weekdays = Array("SunMonTueWedThuFriSat".utf8)
     private static let months = Array("JanFebMarAprMayJunJulAugSepOctNovDec".utf8)
 
+    static let byteCount = 29
+
     /// The IMF-fixdate, `Sun, 06 Nov 1994 08:49:37 GMT`.
     package static func text(milliseconds: UInt64) -> String {
+        String(asciiByteCountMax: byteCount) { write(milliseconds: milliseconds, to: &$0) }
+    }
+
+    static func write(milliseconds: UInt64, to text: inout OutputSpan<UInt8>) {
         let time = CivilTime(milliseconds: milliseconds)
-        return String(asciiByteCountMax: 29) { text in
-            for letter in weekdays[(time.weekday * 3)..<(time.weekday * 3 + 3)] { text.append(letter) }
-            text.append(UInt8(ascii: ","))
-            text.append(UInt8(ascii: " "))
-            text.append(twoDigits: time.day)
-            text.append(UInt8(ascii: " "))
-            for letter in months[(time.month * 3 - 3)..<(time.month * 3)] { text.append(letter) }
-            text.append(UInt8(ascii: " "))
-            text.append(twoDigits: time.year / 100)
-            text.append(twoDigits: time.year)
-            text.append(UInt8(ascii: " "))
-            text.append(twoDigits: time.hour)
-            text.append(UInt8(ascii: ":"))
-            text.append(twoDigits: time.minute)
-            text.append(UInt8(ascii: ":"))
-            text.append(twoDigits: time.second)
-            for letter in " GMT".utf8 { text.append(letter) }
-        }
+        text.append(copying: weekdays.span.extracting(time.weekday * 3..<time.weekday * 3 + 3))
+        text.append(", ")
+        text.append(twoDigits: time.day)
+        text.append(" ")
+        text.append(copying: months.span.extracting(time.month * 3 - 3..<time.month * 3))
+        text.append(" ")
+        text.append(twoDigits: time.year / 100)
+        text.append(twoDigits: time.year)
+        text.append(" ")
+        text.append(time.hour, time.minute, time.second, separator: ":")
+        text.append(" GMT")
     }
 
     /// Reads the IMF-fixdate, the two obsolete forms that RFC 9110 still asks for, and ISO 8601, which S3's clients send too.
@@ -131,17 +133,9 @@ package enum ISODate {
     static func write(milliseconds: UInt64, to text: inout OutputSpan<UInt8>) {
         let time = CivilTime(milliseconds: milliseconds)
         text.append(twoDigits: time.year / 100)
-        text.append(twoDigits: time.year)
-        text.append(UInt8(ascii: "-"))
-        text.append(twoDigits: time.month)
-        text.append(UInt8(ascii: "-"))
-        text.append(twoDigits: time.day)
+        text.append(time.year % 100, time.month, time.day, separator: "-")
         text.append(UInt8(ascii: "T"))
-        text.append(twoDigits: time.hour)
-        text.append(UInt8(ascii: ":"))
-        text.append(twoDigits: time.minute)
-        text.append(UInt8(ascii: ":"))
-        text.append(twoDigits: time.second)
+        text.append(time.hour, time.minute, time.second, separator: ":")
         text.append(UInt8(ascii: "."))
         text.append(UInt8(ascii: "0") + UInt8(time.millisecond / 100))
         text.append(twoDigits: time.millisecond)
@@ -194,5 +188,17 @@ package enum ISODate {
         case UInt8(ascii: "-"): return local + offset
         default: return nil
         }
+    }
+}
+
+extension OutputSpan<UInt8> {
+    /// Three numbers from 0 to 99 with two digits each, as in `08:49:37`: all at once, each in three bytes of a word.
+    @inline(__always)
+    fileprivate mutating func append(_ first: Int, _ second: Int, _ third: Int, separator: Unicode.Scalar) {
+        let numbers = UInt64(first | second << 24 | third << 48)
+        // Below 100, n × 103 / 1024 is n / 10.
+        let tens = (numbers * 103) >> 10 & 0x000F_0000_0F00_000F
+        let separators = UInt64(UInt8(ascii: separator)) * 0x0000_0100_0001_0000
+        appendLittleEndian(tens | (numbers - tens * 10) << 8 | 0x3030_0030_3000_3030 | separators)
     }
 }

@@ -92,9 +92,9 @@ package struct XMLWriter {
         XMLEscape.write(bytes.span, to: &buffer)
     }
 
-    /// As S3's `encoding-type=url` writes a key.
-    package mutating func urlEncoded(_ bytes: [UInt8]) {
-        URLEscape.write(bytes.span, to: &buffer)
+    /// A key as character data, or as S3's `encoding-type=url` writes it.
+    package mutating func key(_ bytes: Span<UInt8>, encodesURL: Bool) {
+        if encodesURL { URLEscape.write(bytes, to: &buffer) } else { XMLEscape.write(bytes, to: &buffer) }
     }
 
     package mutating func number(_ number: UInt64) {

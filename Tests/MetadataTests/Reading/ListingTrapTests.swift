@@ -1,9 +1,27 @@
+import KeyValueStore
 import Metadata
 import Testing
 
 /// What others got wrong in listings, each by its name.
 @Suite("Traps of listing")
 struct ListingTrapTests {
+    @Test("Each object of a page has its own storage class, whatever its neighbours have")
+    func storageClasses() throws {
+        let classes: [String?] = [nil, nil, "A", "B", "B", nil, "A"]
+        var harness = try ApplyHarness()
+        try harness.make(Sample.createBucket("b"))
+        for (number, name) in classes.enumerated() {
+            try harness.make(Sample.put("b", "k\(number)", attributes: ObjectAttributes(storageClass: name)))
+        }
+        let reader = MetadataReader(harness.store.makeSnapshot(), tier: .all)
+        let bucket = try #require(try reader.bucket(named: "b"))
+        let objects = try reader.listObjects(ListObjects(bucket: Sample.reference("b")), in: bucket).objects
+        var inPlace: [String?] = []
+        objects.forEachInPlace { _, _, texts in inPlace.append(texts.storageClass) }
+        #expect(inPlace == classes)
+        #expect(objects.map(\.storageClass) == classes)
+    }
+
     @Test(
         "A key folds at the first place where all of the delimiter is",
         arguments: [

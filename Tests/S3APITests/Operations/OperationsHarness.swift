@@ -63,7 +63,7 @@ struct OperationsHarness {
         if isDocumented { request.right = try await operations.access.right(of: request) }
         let response = try await operations.perform(request)
         let writer = CollectingWriter()
-        var headers = response.headers
+        var headers = HTTPHeaders(Array(response.headers))
         switch response.body {
         case .none: break
         case .omitted(let byteCount): headers.add(name: "Content-Length", value: "\(byteCount)")
