@@ -9,7 +9,11 @@ import NIOPosix
 @main
 struct S3Load: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "s3-load", abstract: "Measures an HTTP or S3 server with many connections.")
+        commandName: "s3-load", abstract: "Measures an HTTP or S3 server with many connections.",
+        discussion: """
+            The bucket must exist, and get, head and list need the keys that put has written. The figures count only with errors=0: \
+            an answer other than 2xx is a request, too. errors and all_requests include the time of warming up.
+            """)
 
     enum Kind: String, ExpressibleByArgument, CaseIterable {
         /// Unsigned `GET` of `--path`.
