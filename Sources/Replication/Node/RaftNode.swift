@@ -330,7 +330,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// Clients of this node wait for what is being committed.
     var isAwaited: Bool { !proposals.isEmpty }
 
-    /// A `RepeatedTask` would cost twice as much as the tick of an idle node.
+    /// A `RepeatedTask` would make two promises for each tick.
     private func scheduleTick() {
         // It fails only when the loop has ended.
         timer = try? loop.scheduleCallback(in: .milliseconds(configuration.tickMilliseconds), handler: self)
