@@ -1,5 +1,6 @@
 """A cluster of real servers on this machine, each over a data directory of its own. Needs the standard library alone."""
 
+import functools
 import http.client
 import json
 import os
@@ -18,18 +19,37 @@ BINARY = pathlib.Path(os.environ.get("RUSTFS_BINARY", ROOT / ".build" / "release
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("RUSTFS_")}
 
 
+PORTS_OF_PROCESS = 1000
+
+
+@functools.cache
+def port_claim():
+    """The first of the ports that no other process of the tests takes, and the socket whose name says so while this one lives."""
+    for first in range(20_000, 32_000, PORTS_OF_PROCESS):
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0rustfs-metadata-test-ports-{first}")
+            return first, claim
+        except OSError:
+            claim.close()
+    raise RuntimeError("too many processes run tests at once")
+
+
 def free_ports(count, after=None):
     """Ports that nothing listens on now, below those that the system gives to clients."""
-    ports, candidate = [], after or 20_000 + os.getpid() * 37 % 10_000
-    while len(ports) < count:
-        candidate = 20_000 + (candidate - 20_000 + 1) % 12_000
+    first, _ = port_claim()
+    ports, candidate = [], after or first
+    for _ in range(PORTS_OF_PROCESS):
+        candidate = first + (candidate - first + 1) % PORTS_OF_PROCESS
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", candidate))
             except OSError:
                 continue
             ports.append(candidate)
-    return ports
+        if len(ports) == count:
+            return ports
+    raise RuntimeError(f"fewer than {count} ports from {first} on are free")
 
 
 def free_port_row(count):
