@@ -67,11 +67,10 @@ def load_command(kind, ports, connections=CONNECTIONS, **options):
 
 def run_load(command):
     """Runs a load generator; its figures."""
-    output = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
-    figures = words(output)
-    if figures["errors"]:
-        raise RuntimeError(f"errors under load: {' '.join(command)}: {output}")
-    return figures
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+    if result.returncode or words(result.stdout)["errors"]:
+        raise RuntimeError(f"errors under load: {' '.join(command)}: {result.stdout}")
+    return words(result.stdout)
 
 
 def load(kind, *ports, **options):

@@ -11,8 +11,8 @@ struct S3Load: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "s3-load", abstract: "Measures an HTTP or S3 server with many connections.",
         discussion: """
-            The bucket must exist, and get, head and list need the keys that put has written. The figures count only with errors=0: \
-            an answer other than 2xx is a request, too. errors and all_requests include the time of warming up.
+            The bucket must exist, and get, head and list need the keys that put has written. An answer other than 2xx is a request, too, \
+            and an error: it exits with 1 then, and the figures do not count. errors and all_requests include the time of warming up.
             """)
 
     enum Kind: String, ExpressibleByArgument, CaseIterable {
@@ -80,6 +80,7 @@ struct S3Load: AsyncParsableCommand {
             results, processorSeconds: processorSeconds - processorSecondsAtStart,
             seconds: Double((NIODeadline.now() - start).nanoseconds) / 1e9)
         try await group.shutdownGracefully()
+        if results.errorCount > 0 { throw ExitCode.failure }
     }
 
     /// All endpoints get the same ones: a server takes the `Host` that is signed.
