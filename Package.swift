@@ -503,6 +503,8 @@ where target.type != .system && !["CChecksum", "CConsolePages", "CRocksDBLogger"
             .enableUpcomingFeature("ImmutableWeakCaptures"),
             .treatAllWarnings(as: .error),
         ]
+    // Its decoder holds a span.
+    if target.name == "Metadata" { target.swiftSettings?.append(.enableExperimentalFeature("Lifetimes")) }
     // Marks do not get through the macros of Swift Testing. Tests run with the library's checks on instead (script/sanitize).
     if target.type != .test { target.swiftSettings?.append(.strictMemorySafety()) }
     // To optimize tests takes most of their compiler's time, and what they test is optimized. These compare it with models, and compute a lot.

@@ -8,12 +8,13 @@ package struct InMemorySnapshot: KeyValueSnapshot {
         self.records = records
     }
 
-    package func withValue<Result>(
-        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
-    ) throws(KeyValueStoreError) -> Result? {
+    package func read(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
+    ) throws(KeyValueStoreError) -> Bool {
         try store.check(family)
-        guard let value = records[family.index].value(for: key) else { return nil }
-        return unsafe body(value.span.bytes)
+        guard let value = records[family.index].value(for: key) else { return false }
+        unsafe body(value.span.bytes)
+        return true
     }
 
     package func makeCursor(

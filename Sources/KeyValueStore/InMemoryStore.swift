@@ -60,11 +60,11 @@ package final class InMemoryStore: KeyValueStore {
                     cursor.next()
                 }
             }
-            transaction.overlay.forEach { index, key, value in
-                if let value {
-                    state.committed[index].put(value, for: key)
+            unsafe transaction.overlay.forEach { index, key, value in
+                if let value = unsafe value {
+                    unsafe state.committed[index].put(Array(value), for: Array(key))
                 } else {
-                    state.committed[index].remove(key)
+                    unsafe state.committed[index].remove(Array(key))
                 }
             }
             if durability == .synced { state.durable = state.committed }

@@ -41,6 +41,7 @@ package enum WriteDurability: Sendable {
 }
 
 /// A column family: a key space of its own, committed atomically with the others.
+@usableFromInline
 package struct ColumnFamily: Hashable, Sendable {
     /// The position in the list that the store was opened with.
     package let index: Int
@@ -60,6 +61,7 @@ package struct ColumnFamily: Hashable, Sendable {
 }
 
 /// Where a read may look.
+@usableFromInline
 package enum ReadTier: Sendable {
     /// Memory and disk. May block.
     case all
@@ -68,13 +70,14 @@ package enum ReadTier: Sendable {
 }
 
 /// Point reads and bounded ordered iteration over one consistent state.
+@usableFromInline
 package protocol KeyValueReader {
     associatedtype Cursor: KeyValueCursor
 
-    /// Calls `body` with the value's bytes, in place, and returns its result; `nil` when the key is absent.
-    func withValue<Result>(
-        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
-    ) throws(KeyValueStoreError) -> Result?
+    /// Calls `body` with the value's bytes, in place. - Returns: false: the key is absent, and it was not called.
+    func read(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
+    ) throws(KeyValueStoreError) -> Bool
 
     /// A cursor over keys in `lowerBound ..< upperBound` (`nil`: no bound), positioned nowhere until it is told to seek.
     ///
@@ -86,6 +89,20 @@ package protocol KeyValueReader {
     ) throws(KeyValueStoreError) -> Cursor
 }
 
+extension KeyValueReader {
+    /// What `body` makes of the value's bytes; `nil` when the key is absent.
+    ///
+    /// No requirement: generic code of another module is not specialized, and would look up the type of its result for each read.
+    @inlinable @inline(__always)
+    package func withValue<Result>(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
+    ) throws(KeyValueStoreError) -> Result? {
+        var result: Result?
+        _ = try read(key, in: family, tier: tier) { result = body($0) }
+        return result
+    }
+}
+
 /// A position in the ordered keys of one column family.
 ///
 /// After `seek…` or `next`, `isValid` says whether it stands on a record; a failed read (damage, `.incomplete`) throws
@@ -94,6 +111,7 @@ package protocol KeyValueReader {
 /// `next` and `previous` on a cursor that ran off one end: further out stays there, back in stands on the last (first)
 /// record. So `seek(to: key)` and `previous()` find the greatest key below `key`, whatever is at or after it.
 /// A cursor is used by one thread at a time.
+@usableFromInline
 package protocol KeyValueCursor {
     var isValid: Bool { get }
     /// To the first key at or after `key` (within the bounds).
@@ -112,13 +130,14 @@ package protocol KeyValueCursor {
 package protocol KeyValueSnapshot: KeyValueReader, Sendable {}
 
 /// Writes gathered for one atomic commit, over a view that already shows them.
-package protocol KeyValueTransaction: KeyValueReader {
+package protocol KeyValueTransaction: AnyObject, KeyValueReader {
     func put(_ value: [UInt8], for key: [UInt8], in family: ColumnFamily)
     /// As above, from memory that the caller keeps alive only during the call (a body in a `ByteBuffer`).
     func put(copying value: UnsafeRawBufferPointer, for key: [UInt8], in family: ColumnFamily)
     func delete(_ key: [UInt8], in family: ColumnFamily)
     /// Deletes what the store has in `lowerBound ..< upperBound` when the transaction is committed, but not what the transaction writes there.
     /// It does not see that when it reads.
+    /// - Precondition: the family has no insert hints. Debian's RocksDB would damage its memtable (facebook/rocksdb#12558).
     func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily)
     /// All that is gathered so far, to come back to. Its time depends only on the writes since the last one.
     var savepoint: TransactionSavepoint { get }
@@ -141,6 +160,7 @@ package struct KeyValueStoreStatistic: Sendable, Equatable {
 }
 
 /// What can go wrong in a store. Absence of a key is not an error; it is `nil`.
+@usableFromInline
 package struct KeyValueStoreError: Error, Sendable, Equatable, CustomStringConvertible {
     package enum Code: Sendable, Equatable {
         /// Files are damaged or missing: what was asked for cannot be trusted. `detail` names the file.
@@ -168,5 +188,6 @@ package struct KeyValueStoreError: Error, Sendable, Equatable, CustomStringConve
         self.detail = detail
     }
 
+    @usableFromInline
     package var description: String { "\(code): \(detail)" }
 }

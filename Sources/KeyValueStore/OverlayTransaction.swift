@@ -19,18 +19,19 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     }
 
     package func put(_ value: [UInt8], for key: [UInt8], in family: ColumnFamily) {
-        overlay.record(value, for: key, in: family)
+        unsafe value.withUnsafeBytes { unsafe overlay.record($0, for: key, in: family) }
     }
 
     package func put(copying value: UnsafeRawBufferPointer, for key: [UInt8], in family: ColumnFamily) {
-        unsafe overlay.record(Array(value), for: key, in: family)
+        unsafe overlay.record(value, for: key, in: family)
     }
 
     package func delete(_ key: [UInt8], in family: ColumnFamily) {
-        overlay.record(nil, for: key, in: family)
+        unsafe overlay.record(nil, for: key, in: family)
     }
 
     package func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily) {
+        precondition(family.hintPrefixByteCount == 0, "a range is deleted in a family with insert hints")
         overlay.deletedRanges.append(TransactionOverlay.DeletedRange(family: family, lowerBound, upperBound))
     }
 
@@ -41,20 +42,19 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
 
     package func rollBack(to savepoint: TransactionSavepoint) { overlay = savepoint.overlay }
 
-    package func withValue<Result>(
-        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
-    ) throws(KeyValueStoreError) -> Result? {
-        if let write = overlay.write(for: key, in: family) {
-            return write.map { unsafe body($0.span.bytes) }
-        }
-        if mayWait { return try base.withValue(key, in: family, tier: tier, body) }
+    package func read(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
+    ) throws(KeyValueStoreError) -> Bool {
+        overlay.prepareToRead(family)
+        if let isThere = overlay.read(key, in: family, body) { return isThere }
+        if mayWait { return try base.read(key, in: family, tier: tier, body) }
         var byteCount = 0
-        let result = try base.withValue(key, in: family, tier: .memory) { value in
+        let isThere = try base.read(key, in: family, tier: .memory) { value in
             byteCount = value.byteCount
-            return body(value)
+            body(value)
         }
         guard byteCount <= Self.nonblockingValueByteCountMax else { throw .wouldBlock }
-        return result
+        return isThere
     }
 
     package func makeCursor(

@@ -4,6 +4,7 @@ import CRocksDB
 /// One thread at a time. It is a class because RocksDB's iterator must be released once.
 ///
 /// `@safe`: the pointers never leave it, and what they point to lives from `init` to `deinit`. Keys and values are lent to a closure as spans.
+@usableFromInline
 @safe package final class RocksDBCursor: KeyValueCursor {
     private let database: RocksDBDatabase
     private let iterator: OpaquePointer
@@ -38,26 +39,31 @@ import CRocksDB
         unsafe bounds.deallocate()
     }
 
+    @usableFromInline
     package var isValid: Bool { position == .onRecord }
 
+    @usableFromInline
     package func seek(to key: [UInt8]) throws(KeyValueStoreError) {
         try checkOpen()
         unsafe key.withCBytes { unsafe rocksdb_iter_seek(iterator, $0, $1) }
         try land(otherwise: .afterLast)
     }
 
+    @usableFromInline
     package func seekToFirst() throws(KeyValueStoreError) {
         try checkOpen()
         unsafe rocksdb_iter_seek_to_first(iterator)
         try land(otherwise: .afterLast)
     }
 
+    @usableFromInline
     package func seekToLast() throws(KeyValueStoreError) {
         try checkOpen()
         unsafe rocksdb_iter_seek_to_last(iterator)
         try land(otherwise: .beforeFirst)
     }
 
+    @usableFromInline
     package func next() throws(KeyValueStoreError) {
         switch position {
         case .unpositioned, .afterLast: try checkOpen()
@@ -69,6 +75,7 @@ import CRocksDB
         }
     }
 
+    @usableFromInline
     package func previous() throws(KeyValueStoreError) {
         switch position {
         case .unpositioned, .beforeFirst: try checkOpen()
@@ -80,18 +87,39 @@ import CRocksDB
         }
     }
 
+    @inlinable @inline(__always)
     package func withKey<Result>(_ body: (RawSpan) -> Result) -> Result {
+        // The iterator owns the bytes.
+        withExtendedLifetime(self) {
+            let key = unsafe key
+            return unsafe body(key.bytes)
+        }
+    }
+
+    @inlinable @inline(__always)
+    package func withValue<Result>(_ body: (RawSpan) -> Result) -> Result {
+        withExtendedLifetime(self) {
+            let value = unsafe value
+            return unsafe body(value.bytes)
+        }
+    }
+
+    /// Valid until the cursor moves.
+    @usableFromInline
+    var key: UnsafeRawBufferPointer {
         precondition(isValid, "the cursor stands on no record")
         var count = 0
         let start = unsafe rocksdb_iter_key(iterator, &count)
-        return unsafe body(UnsafeRawBufferPointer(start: start, count: count).bytes)
+        return unsafe UnsafeRawBufferPointer(start: start, count: count)
     }
 
-    package func withValue<Result>(_ body: (RawSpan) -> Result) -> Result {
+    /// Valid until the cursor moves.
+    @usableFromInline
+    var value: UnsafeRawBufferPointer {
         precondition(isValid, "the cursor stands on no record")
         var count = 0
         let start = unsafe rocksdb_iter_value(iterator, &count)
-        return unsafe body(UnsafeRawBufferPointer(start: start, count: count).bytes)
+        return unsafe UnsafeRawBufferPointer(start: start, count: count)
     }
 
     private func checkOpen() throws(KeyValueStoreError) {

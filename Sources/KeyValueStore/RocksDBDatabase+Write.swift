@@ -14,10 +14,10 @@ extension RocksDBDatabase {
                 }
             }
         }
-        overlay.forEach { index, key, value in
+        unsafe overlay.forEach { index, key, value in
             let family = unsafe families[index]
             unsafe key.withCBytes { keyStart, keyCount in
-                if let value {
+                if let value = unsafe value {
                     unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
                 } else {
                     unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)

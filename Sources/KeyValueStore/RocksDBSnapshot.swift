@@ -33,9 +33,9 @@ import CRocksDB
         if let database, let snapshot = unsafe snapshot { unsafe rocksdb_release_snapshot(database.handle, snapshot) }
     }
 
-    package func withValue<Result>(
-        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
-    ) throws(KeyValueStoreError) -> Result? {
+    package func read(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
+    ) throws(KeyValueStoreError) -> Bool {
         guard let database else { throw .storeIsClosed }
         let familyHandle = try unsafe database.family(family)
         RocksDBDatabase.disablePerformanceCounters()
@@ -45,7 +45,7 @@ import CRocksDB
             unsafe rocksdb_get_pinned_cf(database.handle, options, familyHandle, start, count, &message)
         }
         if let message = unsafe message { throw unsafe takeRocksDBError(message, path: database.path) }
-        guard let pinned = unsafe pinned else { return nil }
+        guard let pinned = unsafe pinned else { return false }
         defer { unsafe rocksdb_pinnableslice_destroy(pinned) }
         var count = 0
         let start = unsafe rocksdb_pinnableslice_value(pinned, &count)
@@ -54,7 +54,8 @@ import CRocksDB
         if count == 0, tier == .memory {
             throw KeyValueStoreError(.incomplete, "a table file of the store at \(database.path) is not open")
         }
-        return unsafe body(UnsafeRawBufferPointer(start: start, count: count).bytes)
+        unsafe body(UnsafeRawBufferPointer(start: start, count: count).bytes)
+        return true
     }
 
     package func makeCursor(

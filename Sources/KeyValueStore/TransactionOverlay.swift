@@ -16,9 +16,12 @@ struct TransactionOverlay {
         }
     }
 
+    /// A write, with the places of its key and value in `bytes`.
     private struct Pending {
-        let key: [UInt8]
-        let write: Write
+        let fingerprint: UInt64
+        let key: Range<Int>
+        /// Nil: a deletion.
+        let value: Range<Int>?
     }
 
     /// Most writes are never read again, and most batches are small: writes are sorted only when a read would take long otherwise.
@@ -27,60 +30,130 @@ struct TransactionOverlay {
         /// Later than all in `sorted`, in the order in which they were made.
         var unsorted: [Pending] = []
 
-        mutating func sort() {
-            guard !unsorted.isEmpty else { return }
-            for pending in unsorted { sorted.put(pending.write, for: pending.key) }
+        mutating func sort(_ bytes: [UInt8]) {
+            for pending in unsorted { sorted.put(pending.value.map { Array(bytes[$0]) }, for: Array(bytes[pending.key])) }
             unsorted = []
         }
     }
 
-    /// Writes that a read compares one by one.
-    private static let searchedCountMax = 32
+    /// Writes whose fingerprints a read compares one by one. It bounds the work of a read, too, if a client makes them all equal.
+    private static let searchedCountMax = 512
+    /// What a batch of a busy node has.
+    private static let initialWriteCount = 32
+    private static let initialByteCount = 28 << 10
 
     /// Of the committed state: writes of the same batch that lie in one of them stay.
     var deletedRanges: [DeletedRange] = []
     private var families: [Family]
+    /// Keys and values of the unsorted writes. Those that a read has sorted stay, unused, until `sort()`.
+    private var bytes: [UInt8] = []
 
     init(familyCount: Int) {
-        families = (0..<familyCount).map { _ in Family() }
+        families = Array(repeating: Family(), count: familyCount)
     }
 
-    mutating func record(_ write: Write, for key: [UInt8], in family: ColumnFamily) {
+    /// - Parameter value: is copied; nil: a deletion.
+    mutating func record(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
         precondition(families.indices.contains(family.index), "a write to a column family that the store was not opened with")
-        if families[family.index].unsorted.isEmpty { families[family.index].unsorted.reserveCapacity(Self.searchedCountMax) }
-        families[family.index].unsorted.append(Pending(key: key, write: write))
+        if bytes.isEmpty { bytes.reserveCapacity(Self.initialByteCount) }
+        let start = bytes.count
+        let keyEnd = start + key.count
+        let byteCount = unsafe key.count + (value?.count ?? 0)
+        bytes.append(addingCapacity: byteCount) { room in
+            unsafe room.withUnsafeMutableBufferPointer { buffer, initializedCount in
+                // `copyMemory` stays within the room, which was made for the two.
+                let room = UnsafeMutableRawBufferPointer(buffer)
+                unsafe key.withUnsafeBytes { unsafe room.copyMemory(from: $0) }
+                if let value = unsafe value {
+                    unsafe UnsafeMutableRawBufferPointer(rebasing: room[key.count...]).copyMemory(from: value)
+                }
+                initializedCount = byteCount
+            }
+        }
+        let pending = Pending(
+            fingerprint: Self.fingerprint(key), key: start..<keyEnd, value: unsafe value.map { _ in keyEnd..<bytes.count })
+        if families[family.index].unsorted.isEmpty { families[family.index].unsorted.reserveCapacity(Self.initialWriteCount) }
+        families[family.index].unsorted.append(pending)
+    }
+
+    /// Equal for equal keys, and seldom for others of 8 bytes or more. Shorter ones are few, and compared quickly.
+    private static func fingerprint(_ key: [UInt8]) -> UInt64 {
+        let bytes = unsafe key.span.bytes
+        var sum = UInt64(bytes.byteCount)
+        guard bytes.byteCount >= 8 else { return sum }
+        for start in stride(from: 0, to: bytes.byteCount, by: 8) {
+            // The last word overlaps the one before it. The span checks the place, and any bytes are a number.
+            let word = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: min(start, bytes.byteCount - 8), as: UInt64.self)
+            sum = ((sum ^ sum >> 32) &* 0x9E37_79B9_7F4A_7C15) &+ word
+        }
+        return sum
     }
 
     /// Afterwards a copy, and the next write to either of the two, take no longer for many writes than for few.
     mutating func sort() {
-        for index in families.indices { families[index].sort() }
+        for index in families.indices where !families[index].unsorted.isEmpty { families[index].sort(bytes) }
+        bytes = []
     }
 
-    /// Calls `body` with the index of the family, the key and the write. Of two writes to a key, the later one comes later.
-    func forEach(_ body: (Int, [UInt8], Write) -> Void) {
+    /// Calls `body` with the index of the family, the key and the value; nil: a deletion. Of two writes to a key, the later one comes
+    /// later. The pointers are valid during the call.
+    func forEach(_ body: (Int, UnsafeRawBufferPointer, UnsafeRawBufferPointer?) -> Void) {
         for index in families.indices {
-            if !families[index].sorted.isEmpty { families[index].sorted.forEach { body(index, $0, $1) } }
-            for pending in families[index].unsorted { body(index, pending.key, pending.write) }
+            if !families[index].sorted.isEmpty {
+                families[index].sorted.forEach { key, value in
+                    unsafe key.withUnsafeBytes { key in
+                        guard let value else { return unsafe body(index, key, nil) }
+                        unsafe value.withUnsafeBytes { unsafe body(index, key, $0) }
+                    }
+                }
+            }
+            unsafe bytes.withUnsafeBytes { bytes in
+                // The ranges are those that `record` has appended.
+                for pending in families[index].unsorted {
+                    let value = unsafe pending.value.map { unsafe UnsafeRawBufferPointer(rebasing: bytes[$0]) }
+                    unsafe body(index, UnsafeRawBufferPointer(rebasing: bytes[pending.key]), value)
+                }
+            }
         }
     }
 
-    /// - Returns: `nil` when the transaction did not touch the key, `.some(nil)` when it deleted it.
-    mutating func write(for key: [UInt8], in family: ColumnFamily) -> Write? {
+    /// Keeps the next `read` short.
+    mutating func prepareToRead(_ family: ColumnFamily) {
+        guard families.indices.contains(family.index), families[family.index].unsorted.count > Self.searchedCountMax else {
+            return
+        }
+        families[family.index].sort(bytes)
+    }
+
+    /// Calls `body` with the value that the transaction has put.
+    /// - Returns: whether there is one, and not a deletion; nil: the transaction did not touch the key.
+    func read(_ key: [UInt8], in family: ColumnFamily, _ body: (RawSpan) -> Void) -> Bool? {
         // An unknown family is an error that the committed state below reports.
         guard families.indices.contains(family.index) else { return nil }
-        if families[family.index].unsorted.count > Self.searchedCountMax { families[family.index].sort() }
-        let unsorted = families[family.index].unsorted
-        for place in unsorted.indices.reversed() where compareBytes(unsorted[place].key, key) == 0 {
-            return .some(unsorted[place].write)
+        let (unsorted, fingerprint) = (families[family.index].unsorted, Self.fingerprint(key))
+        for place in unsorted.indices.reversed() where unsorted[place].fingerprint == fingerprint {
+            // The pointers do not outlive the comparison.
+            let order = unsafe bytes[unsorted[place].key].withUnsafeBytes { other in
+                unsafe key.withUnsafeBytes { unsafe compareBytes($0, other) }
+            }
+            guard order == 0 else { continue }
+            guard let value = unsorted[place].value else { return false }
+            unsafe body(bytes.span.extracting(value).bytes)
+            return true
         }
-        return families[family.index].sorted.value(for: key)
+        guard !families[family.index].sorted.isEmpty, let write = families[family.index].sorted.value(for: key) else {
+            return nil
+        }
+        guard let value = write else { return false }
+        unsafe body(value.span.bytes)
+        return true
     }
 
     /// A cursor over the writes in `lowerBound ..< upperBound`, deletions included.
     mutating func cursor(
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?
     ) -> SortedBytesMap<Write>.Cursor {
-        families[family.index].sort()
+        families[family.index].sort(bytes)
         return SortedBytesMap<Write>.Cursor(families[family.index].sorted, from: lowerBound, to: upperBound)
     }
 }

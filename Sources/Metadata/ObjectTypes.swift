@@ -113,6 +113,9 @@ package struct ObjectAttributes: Hashable, Sendable {
         case accessControlList
     }
 
+    /// False: of the texts only the content type may be there.
+    var hasRareTexts: Bool { !rareTexts.isEmpty }
+
     /// By `RareText`. Empty if all are nil, so that equal attributes have equal arrays.
     private var rareTexts: [String?] = []
 

@@ -70,9 +70,14 @@ extension ContractCase {
     func rewriting(_ harness: some KeyValueStoreHarness) throws {
         let store = try harness.open(families: ContractFamilies.all)
         let transaction = store.makeTransaction()
-        for count in [3, 100, 31, 1, 2] as [UInt8] {
-            for number in 1...count { transaction.put([number], for: [1], in: first) }
-            try expectEqual(transaction.get([1], in: first), [count], "after \(count) writes")
+        // A read compares with a few hundred writes one by one, and sorts more. Keys of one byte have the same fingerprint.
+        for count in [3, 100, 1000, 31, 1, 2] {
+            for number in 1...count {
+                transaction.put([UInt8(number % 256)], for: [1], in: first)
+                transaction.put([0], for: [3], in: first)
+            }
+            try expectEqual(transaction.get([1], in: first), [UInt8(count % 256)], "after \(count) writes")
+            try expectEqual(transaction.get([2], in: first), nil, "another key after \(count) writes")
         }
         let savepoint = transaction.savepoint
         transaction.delete([1], in: first)

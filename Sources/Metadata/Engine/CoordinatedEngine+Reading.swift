@@ -14,7 +14,7 @@ extension CoordinatedEngine {
     private func read<Value: Sendable>(
         in view: EngineView, _ body: @escaping @Sendable (EngineReader) throws(MetadataReadError) -> Value
     ) async throws(MetadataError) -> Value {
-        if let value = try Self.read(view, body) { value } else { try await readOnPool(view, body) }
+        if let value = try view.readFromMemory(body) { value } else { try await readOnPool(view, body) }
     }
 
     /// - Returns: nil where a disk or a peer has to be asked.
@@ -22,21 +22,7 @@ extension CoordinatedEngine {
         _ options: ReadOptions, _ body: (EngineReader) throws(MetadataReadError) -> Value
     ) throws(MetadataError) -> Value? {
         guard let view = try viewAtHand(options) else { return nil }
-        return try Self.read(view, body)
-    }
-
-    /// - Returns: nil where the disk has to be asked.
-    private static func read<Value>(
-        _ view: EngineView, _ body: (EngineReader) throws(MetadataReadError) -> Value
-    ) throws(MetadataError) -> Value? {
-        do throws(MetadataReadError) {
-            return try body(EngineReader(view, tier: .memory))
-        } catch {
-            switch error {
-            case .needsDisk: return nil
-            case .failed(let error): throw error
-            }
-        }
+        return try view.readFromMemory(body)
     }
 
     private func readOnPool<Value: Sendable>(
@@ -79,10 +65,8 @@ extension CoordinatedEngine {
     }
 
     package func bucketAtHand(_ name: String) -> BucketInfo? {
-        let record = try? readAtHand(.eventual) { reader throws(MetadataReadError) in
-            try reader.bucket(BucketReference(name: name, requiredOwner: nil))
-        }
-        return record?.info(name: name)
+        guard let view = try? viewAtHand(.eventual) else { return nil }
+        return try? view.buckets.record(named: name, MetadataReader(view.snapshot, tier: .memory))?.info(name: name)
     }
 
     package var accessRecords: AccessRecords { publication.accessRecords }
@@ -174,9 +158,8 @@ extension CoordinatedEngine {
     package func objectAtHand(
         _ request: GetObject
     ) throws(MetadataError) -> (info: ObjectInfo, bytes: ByteBuffer)? {
-        let found = try readAtHand(request.read) { reader throws(MetadataReadError) in try reader.object(request) }
-        guard let found, let bytes = found.content.inlineBytes else { return nil }
-        return (found.info, bytes)
+        guard let view = try viewAtHand(request.read) else { return nil }
+        return try view.objectAtHand(request)
     }
 
     /// Looks a version up, and pins its stored bodies.
@@ -284,6 +267,34 @@ extension CoordinatedEngine {
         try await readOnPool(try await view(request.read)) { reader throws(MetadataReadError) in
             try reader.metadata.listMultipartUploads(request, in: try reader.bucket(request.bucket))
         }
+    }
+}
+
+// Not of `CoordinatedEngine`, whose extensions are generic code that other modules do not specialize.
+extension EngineView {
+    /// - Returns: nil where the disk has to be asked.
+    @inline(__always)
+    fileprivate func readFromMemory<Value>(
+        _ body: (EngineReader) throws(MetadataReadError) -> Value
+    ) throws(MetadataError) -> Value? {
+        do throws(MetadataReadError) {
+            return try body(EngineReader(self, tier: .memory))
+        } catch {
+            switch error {
+            case .needsDisk: return nil
+            case .failed(let error): throw error
+            }
+        }
+    }
+
+    fileprivate func objectAtHand(_ request: GetObject) throws(MetadataError) -> (info: ObjectInfo, bytes: ByteBuffer)? {
+        let found = try readFromMemory { reader throws(MetadataReadError) -> (info: ObjectInfo, bytes: ByteBuffer)? in
+            let (info, content) = try reader.object(request)
+            guard let bytes = content.inlineBytes else { return nil }
+            return (info, bytes)
+        }
+        guard case let found?? = consume found else { return nil }
+        return found
     }
 }
 

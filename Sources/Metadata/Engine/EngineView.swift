@@ -67,11 +67,18 @@ package struct BucketTable: Sendable {
     package func bucket<Reader: KeyValueReader>(
         _ reference: BucketReference, access: CommitPosition?, _ reader: MetadataReader<Reader>
     ) throws(MetadataReadError) -> BucketRecord {
-        var record = records[reference.name]
-        if !isComplete, case nil = record { record = try reader.bucket(named: reference.name) }
-        guard let record else { throw .failed(.noSuchBucket) }
+        guard let record = try record(named: reference.name, reader) else { throw .failed(.noSuchBucket) }
         if let refusal = reference.refusal(record, access: access) { throw .failed(refusal) }
         return record
+    }
+
+    /// Nil: there is none. - Parameter reader: over the state that this table belongs to.
+    @inline(__always)
+    func record<Reader: KeyValueReader>(
+        named name: String, _ reader: MetadataReader<Reader>
+    ) throws(MetadataReadError) -> BucketRecord? {
+        if let record = records[name] { return record }
+        return isComplete ? nil : try reader.bucket(named: name)
     }
 
     /// Takes over what a commit changed. A record that cannot be read is left to the reads that ask for it.

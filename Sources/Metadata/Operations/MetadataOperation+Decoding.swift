@@ -15,9 +15,7 @@ extension MetadataOperation {
     /// Reads an operation that takes up all of the bytes.
     /// Bytes that decode are exactly those that the operation would be encoded to: there is one form of each.
     /// Memory is bounded by the size of the input; nothing is read past its end.
-    package init(decoding bytes: [UInt8]) throws(DecodingError) { try self.init(decoding: bytes[...]) }
-
-    package init(decoding bytes: ArraySlice<UInt8>) throws(DecodingError) {
+    package init(decoding bytes: Span<UInt8>) throws(DecodingError) {
         var decoder = OperationDecoder(bytes)
         let version = try decoder.readUInt8()
         guard (Self.layoutVersion...Self.causedLayoutVersion).contains(version) else {
@@ -37,20 +35,21 @@ extension MetadataOperation {
 }
 
 /// Reads front to back; each length is checked against what is left before memory is reserved for it.
-private struct OperationDecoder {
+private struct OperationDecoder: ~Escapable {
     typealias DecodingError = MetadataOperation.DecodingError
 
-    private let bytes: ArraySlice<UInt8>
-    /// From the first of the bytes, whatever its index.
+    private let bytes: Span<UInt8>
     private var offset = 0
 
-    init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
+    @_lifetime(copy bytes)
+    init(_ bytes: Span<UInt8>) { self.bytes = bytes }
 
     func expectEnd() throws(DecodingError) {
         guard offset == bytes.count else { throw DecodingError("bytes follow its end") }
     }
 
     /// - Returns: where the next bytes begin, behind which the decoder stands now.
+    @inline(__always)
     private mutating func skip(_ byteCount: Int) throws(DecodingError) -> Int {
         guard byteCount <= bytes.count - offset else { throw DecodingError("it is cut short") }
         defer { offset += byteCount }
@@ -139,7 +138,7 @@ private struct OperationDecoder {
         let etag = try readETag()
         let checksum = try readChecksum()
         let attributes = try readAttributes()
-        let owner = try readOwner()
+        let owner = Owner(canonicalID: try readText(sharing: bucket.requiredOwner), displayName: try readText())
         let conditions = try readConditions()
         return PutObject(
             bucket: bucket, key: key, body: try readBody(), etag: etag, checksum: checksum, attributes: attributes,
@@ -368,15 +367,11 @@ private struct OperationDecoder {
     }
 
     private mutating func readAttributes() throws(DecodingError) -> ObjectAttributes {
-        var attributes = ObjectAttributes()
-        attributes.contentType = try readOptionalText()
-        attributes.cacheControl = try readOptionalText()
-        attributes.contentDisposition = try readOptionalText()
-        attributes.contentEncoding = try readOptionalText()
-        attributes.contentLanguage = try readOptionalText()
-        attributes.expires = try readOptionalText()
-        attributes.websiteRedirectLocation = try readOptionalText()
-        attributes.storageClass = try readOptionalText()
+        var attributes = ObjectAttributes(
+            contentType: try readOptionalText(), cacheControl: try readOptionalText(),
+            contentDisposition: try readOptionalText(), contentEncoding: try readOptionalText(),
+            contentLanguage: try readOptionalText(), expires: try readOptionalText(),
+            websiteRedirectLocation: try readOptionalText(), storageClass: try readOptionalText())
         let count = try readCount(elementByteCountMin: 8)
         for _ in 0..<count {
             let name = try readText()
@@ -415,7 +410,7 @@ private struct OperationDecoder {
         let count = try readCount(elementByteCountMin: 1)
         let start = try skip(count)
         // The buffer copies the bytes, and does not keep the pointer.
-        return unsafe bytes.span.extracting(start..<start + count).withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
+        return unsafe bytes.extracting(start..<start + count).withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
     }
 
     private mutating func readBodyID() throws(DecodingError) -> BodyID {
@@ -433,24 +428,29 @@ private struct OperationDecoder {
 
     // MARK: Integers and texts
 
-    mutating func readUInt8() throws(DecodingError) -> UInt8 { bytes[bytes.startIndex + (try skip(1))] }
+    @inline(__always)
+    mutating func readUInt8() throws(DecodingError) -> UInt8 { bytes[try skip(1)] }
 
+    @inline(__always)
     private mutating func readUInt16() throws(DecodingError) -> UInt16 {
         let start = try skip(2)
-        return unsafe bytes.span.bytes.littleEndianUInt16(at: start)
+        return unsafe bytes.bytes.littleEndianUInt16(at: start)
     }
 
+    @inline(__always)
     private mutating func readUInt32() throws(DecodingError) -> UInt32 {
         let start = try skip(4)
-        return unsafe bytes.span.bytes.littleEndianUInt32(at: start)
+        return unsafe bytes.bytes.littleEndianUInt32(at: start)
     }
 
+    @inline(__always)
     mutating func readUInt64() throws(DecodingError) -> UInt64 {
         let start = try skip(8)
-        return unsafe bytes.span.bytes.littleEndianUInt64(at: start)
+        return unsafe bytes.bytes.littleEndianUInt64(at: start)
     }
 
     /// A count that what is left can hold.
+    @inline(__always)
     private mutating func readCount(elementByteCountMin: Int) throws(DecodingError) -> Int {
         let count = Int(try readUInt32())
         guard count <= (bytes.count - offset) / elementByteCountMin else { throw DecodingError("it counts more than it holds") }
@@ -458,6 +458,7 @@ private struct OperationDecoder {
     }
 
     /// Whether an optional value follows.
+    @inline(__always)
     private mutating func readPresence() throws(DecodingError) -> Bool {
         switch try readUInt8() {
         case 0: return false
@@ -466,13 +467,14 @@ private struct OperationDecoder {
         }
     }
 
+    @inline(__always)
     private mutating func readOptionalUInt64() throws(DecodingError) -> UInt64? {
         try readPresence() ? try readUInt64() : nil
     }
 
     private mutating func readByteArray(_ count: Int) throws(DecodingError) -> [UInt8] {
         let start = try skip(count)
-        return unsafe bytes.span.bytes.copy(start..<start + count)
+        return unsafe bytes.bytes.copy(start..<start + count)
     }
 
     private mutating func readKey() throws(DecodingError) -> ObjectKey {
@@ -480,15 +482,22 @@ private struct OperationDecoder {
         do { return try ObjectKey(bytes) } catch { throw DecodingError("an object key is not valid") }
     }
 
-    private mutating func readText() throws(DecodingError) -> String {
+    /// - Parameter known: what it mostly is. That takes no memory of its own then.
+    private mutating func readText(sharing known: String? = nil) throws(DecodingError) -> String {
         let count = try readCount(elementByteCountMin: 1)
         let start = try skip(count)
-        guard let text = String(utf8: bytes.span.extracting(start..<start + count)) else {
+        if let known, known.utf8.count == count,
+            unsafe bytes.extracting(start..<start + count).bytes.starts(with: known.utf8.span)
+        {
+            return known
+        }
+        guard let text = String(utf8: bytes.extracting(start..<start + count)) else {
             throw DecodingError("a text is not UTF-8")
         }
         return text
     }
 
+    @inline(__always)
     private mutating func readOptionalText() throws(DecodingError) -> String? {
         try readPresence() ? try readText() : nil
     }

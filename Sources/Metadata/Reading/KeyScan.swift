@@ -30,12 +30,15 @@ package struct KeyRange: Hashable, Sendable {
     }
 
     /// The common prefix that `key` (which begins with `prefix`) folds into: up to and with the first delimiter after the prefix.
-    package func commonPrefix(of key: [UInt8]) -> [UInt8]? {
+    package func commonPrefix(of key: [UInt8]) -> [UInt8]? { commonPrefix(of: key.span) }
+
+    @inline(__always)
+    func commonPrefix(of key: Span<UInt8>) -> [UInt8]? {
         guard !delimiter.isEmpty else { return nil }
         var matchedCount = 0
         for position in prefix.count..<max(prefix.count, key.count) {
             matchedCount = Self.extend(matchedCount, by: key[position], delimiter, fallbacks)
-            if matchedCount == delimiter.count { return Array(key[...position]) }
+            if matchedCount == delimiter.count { return unsafe key.bytes.copy(0..<position + 1) }
         }
         return nil
     }
@@ -126,24 +129,23 @@ package struct KeyScan<Reader: KeyValueReader> {
     /// The object key under the cursor.
     /// - Throws: `.corruption` when no key of ours looks like it.
     package func objectKey() throws(MetadataReadError) -> [UInt8] {
-        var key: [UInt8] = []
-        try readObjectKey(into: &key)
-        return key
+        try withObjectKey { unsafe $0.bytes.copy(0..<$0.count) }
     }
 
-    /// The same into memory that is there already.
-    package func readObjectKey(into key: inout [UInt8]) throws(MetadataReadError) {
-        let isWellFormed = cursor.withKey { bytes in
-            guard let range = KeySchema.escapedKeyRange(in: bytes) else { return false }
-            if bytes.containsZero(range) {
-                guard let unescaped = KeySchema.unescape(bytes, range) else { return false }
-                key = unescaped
-            } else {
-                key.replaceContents(with: bytes.extracting(range), byteCount: range.count)
+    /// The same in place.
+    @inline(__always)
+    func withObjectKey<Result>(_ body: (Span<UInt8>) -> Result) throws(MetadataReadError) -> Result {
+        let result = cursor.withKey { bytes -> Result? in
+            guard let range = KeySchema.escapedKeyRange(in: bytes) else { return nil }
+            if bytes.containsZero(range) { return KeySchema.unescape(bytes, range).map { body($0.span) } }
+            // Bytes may be read as such, whatever they were stored as.
+            return unsafe bytes.extracting(range).withUnsafeBytes { bytes in
+                let key = unsafe bytes.assumingMemoryBound(to: UInt8.self)
+                return unsafe body(key.span)
             }
-            return true
         }
-        guard isWellFormed else { throw .failed(MetadataError(.corruption, "a key in the store is malformed")) }
+        guard let result else { throw .failed(MetadataError(.corruption, "a key in the store is malformed")) }
+        return result
     }
 
     /// To the next entry, of the same key or another.
@@ -182,7 +184,7 @@ package struct KeyScan<Reader: KeyValueReader> {
 
     private var isOnKeyBeingLeft: Bool {
         cursor.withKey { bytes in
-            bytes.byteCount == leaving.count + KeySchema.positionByteCount && bytes.starts(with: leaving)
+            bytes.byteCount == leaving.count + KeySchema.positionByteCount && bytes.starts(with: leaving.span)
         }
     }
 }

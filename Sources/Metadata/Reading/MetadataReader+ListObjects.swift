@@ -35,10 +35,9 @@ extension MetadataReader {
         if request.delimiter.isEmpty { partial.page.objects.reserveCapacity(countMax) }
         var hiddenCount = 0
         var texts = ListedTexts()
-        // The key of the last item, or its common prefix. All keys are read into this one buffer, which the page gets only at the end:
-        // shared earlier, it would be copied for each.
-        var key = partial.page.nextStartAfter ?? []
-        defer { partial.page.nextStartAfter = scan.isValid && !key.isEmpty ? key : nil }
+        // The key of the last item, or its common prefix. Nil: it is the last object of the page, or there is none.
+        var last = partial.page.nextStartAfter
+        defer { partial.page.nextStartAfter = scan.isValid ? last ?? partial.page.objects.last?.key.bytes : nil }
         while scan.isValid {
             guard hiddenCount < partial.hiddenCountMax else {
                 partial.place = .at(scan.cursor.copiedKey)
@@ -53,7 +52,8 @@ extension MetadataReader {
                 continue
             case .unknown?:
                 guard partial.page.count < countMax else { return }
-                key = try scan.objectKey()
+                let key = try scan.objectKey()
+                last = key
                 partial.page.unknownKeys.append(ObjectKey(validated: key))
                 try scan.skipKey()
                 continue
@@ -65,10 +65,9 @@ extension MetadataReader {
             }
             // Something follows the last item, which the page names.
             guard partial.page.count < countMax else { return }
-            try scan.readObjectKey(into: &key)
-            if let folder = range.commonPrefix(of: key) {
+            last = range.delimiter.isEmpty ? nil : try scan.withObjectKey { range.commonPrefix(of: $0) }
+            if let folder = last {
                 partial.page.commonPrefixes.append(folder)
-                key = folder
                 try scan.skip(folder: folder)
             } else {
                 if try scan.cursor.decodeValue({ bytes throws(RecordDamage) in try texts.read(head, in: bytes) }) {
@@ -77,7 +76,7 @@ extension MetadataReader {
                 let fields = ListedObjects.Fields(
                     etag: head.etag, size: head.size, lastModifiedMilliseconds: head.modifiedMilliseconds,
                     checksumAlgorithm: head.checksumAlgorithm, checksumKind: head.checksumKind)
-                partial.page.objects.append(key: key.span, fields)
+                try scan.withObjectKey { partial.page.objects.append(key: $0, fields) }
                 try bucket.versioning == .unversioned ? scan.next() : scan.skipKey()
             }
         }
@@ -105,7 +104,9 @@ package struct ListedTexts {
     /// - Returns: whether they are the first, or others than before.
     @discardableResult
     package mutating func read(_ head: VersionRecordHead, in record: RawSpan) throws(RecordDamage) -> Bool {
-        if let lengths, head.textLengths == lengths, record.extracting(head.textsRange).starts(with: bytes) { return false }
+        if let lengths, head.textLengths == lengths, record.extracting(head.textsRange).starts(with: bytes.span) {
+            return false
+        }
         (owner, storageClass) = (try head.owner(in: record), try head.storageClass(in: record))
         (lengths, bytes) = (head.textLengths, record.copy(head.textsRange))
         return true

@@ -128,7 +128,7 @@ struct LookingBack {
             let middle = early + (late.index - early) / 2
             try scan.seek(to: storeKey(CommitPosition(index: middle, offset: .max)))
             var isLate = false
-            if scan.isValid, scan.cursor.withKey({ $0.starts(with: versions) }) {
+            if scan.isValid, scan.cursor.withKey({ $0.starts(with: versions.span) }) {
                 let head = try scan.cursor.decodeValue(VersionRecordHead.decode)
                 let found = try scan.versionPosition()
                 isLate = !moment.withClockError.includes(found, head.modifiedMilliseconds)

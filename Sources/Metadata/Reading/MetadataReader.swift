@@ -38,6 +38,7 @@ package struct MetadataReader<Reader: KeyValueReader> {
 
 extension KeyValueCursor {
     /// The record under the cursor, decoded where it lies.
+    @inline(__always)
     func decodeValue<Record>(
         _ decode: (RawSpan) throws(RecordDamage) -> Record
     ) throws(MetadataReadError) -> Record {

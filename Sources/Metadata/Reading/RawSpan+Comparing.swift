@@ -3,7 +3,7 @@ import Glibc
 /// Comparing and copying bytes where they lie in the store's memory.
 extension RawSpan {
     /// Precondition: the span holds at least `bytes.count` bytes.
-    package func starts(with bytes: [UInt8]) -> Bool {
+    package func starts(with bytes: Span<UInt8>) -> Bool {
         precondition(byteCount >= bytes.count, "compared beyond the end")
         return unsafe withUnsafeBytes { left in
             unsafe bytes.withUnsafeBytes { right in

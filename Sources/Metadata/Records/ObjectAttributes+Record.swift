@@ -4,9 +4,10 @@
 extension ObjectAttributes {
     /// The room that `appendRecord` gets. It traps if it writes more.
     package var encodedByteCountMax: Int {
-        var byteCount = 1 + 2 + textByteCount(contentType) + textByteCount(cacheControl) + textByteCount(contentDisposition)
-        byteCount += textByteCount(contentEncoding) + textByteCount(contentLanguage) + textByteCount(expires)
-        byteCount += textByteCount(websiteRedirectLocation)
+        var byteCount = 1 + 2 + textByteCount(contentType)
+        guard hasRareTexts || !userMetadata.isEmpty || !tags.isEmpty else { return byteCount }
+        byteCount += textByteCount(cacheControl) + textByteCount(contentDisposition) + textByteCount(contentEncoding)
+        byteCount += textByteCount(contentLanguage) + textByteCount(expires) + textByteCount(websiteRedirectLocation)
         for field in storedFields { byteCount += 4 + field.name.utf8.count + field.value.utf8.count }
         if !tags.isEmpty { byteCount += tags.encodedByteCount }
         return byteCount
@@ -25,12 +26,14 @@ extension ObjectAttributes {
             bytes.appendString(text)
         }
         append(contentType, bit: 1, to: &bytes)
-        append(cacheControl, bit: 2, to: &bytes)
-        append(contentDisposition, bit: 4, to: &bytes)
-        append(contentEncoding, bit: 8, to: &bytes)
-        append(contentLanguage, bit: 16, to: &bytes)
-        append(expires, bit: 32, to: &bytes)
-        append(websiteRedirectLocation, bit: 64, to: &bytes)
+        if hasRareTexts {
+            append(cacheControl, bit: 2, to: &bytes)
+            append(contentDisposition, bit: 4, to: &bytes)
+            append(contentEncoding, bit: 8, to: &bytes)
+            append(contentLanguage, bit: 16, to: &bytes)
+            append(expires, bit: 32, to: &bytes)
+            append(websiteRedirectLocation, bit: 64, to: &bytes)
+        }
         if !tags.isEmpty { presence |= Self.tagsBit }
         bytes[presenceOffset] = presence
         let fields = storedFields
@@ -42,6 +45,8 @@ extension ObjectAttributes {
         if !tags.isEmpty { tags.appendRecord(to: &bytes) }
     }
 
+    /// All texts but the content type.
+    private static let rareTextBits: UInt8 = 2 | 4 | 8 | 16 | 32 | 64
     private static let tagsBit: UInt8 = 128
 
     package static func readRecord(
@@ -53,12 +58,14 @@ extension ObjectAttributes {
         }
         var attributes = ObjectAttributes(storageClass: storageClass)
         attributes.contentType = try text(1, &reader)
-        attributes.cacheControl = try text(2, &reader)
-        attributes.contentDisposition = try text(4, &reader)
-        attributes.contentEncoding = try text(8, &reader)
-        attributes.contentLanguage = try text(16, &reader)
-        attributes.expires = try text(32, &reader)
-        attributes.websiteRedirectLocation = try text(64, &reader)
+        if presence & rareTextBits != 0 {
+            attributes.cacheControl = try text(2, &reader)
+            attributes.contentDisposition = try text(4, &reader)
+            attributes.contentEncoding = try text(8, &reader)
+            attributes.contentLanguage = try text(16, &reader)
+            attributes.expires = try text(32, &reader)
+            attributes.websiteRedirectLocation = try text(64, &reader)
+        }
         let count = Int(try reader.readUInt16(bytes))
         for _ in 0..<count {
             let name = try reader.readString(bytes)

@@ -187,8 +187,9 @@ extension OutputSpan<UInt8> {
     mutating func append(bytes: UnsafeRawBufferPointer) {
         precondition(bytes.count <= freeCapacity, "a field is longer than its room")
         unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
-            unsafe UnsafeMutableRawBufferPointer(buffer.extracting(initializedCount...)).copyMemory(from: bytes)
-            initializedCount += bytes.count
+            guard let room = buffer.baseAddress, let start = bytes.baseAddress else { return }
+            unsafe UnsafeMutableRawPointer(room + initializedCount).copyMemory(from: start, byteCount: bytes.count)
+            initializedCount &+= bytes.count
         }
     }
 }

@@ -91,6 +91,7 @@ package struct VersionRecordHead: Hashable, Sendable {
 
 /// An optional checksum's algorithm and kind in two bytes: 0 and 0 for none.
 enum ChecksumCode {
+    @inline(__always)
     static func read(
         algorithm: UInt8, kind: UInt8, record: String
     ) throws(RecordDamage) -> (algorithm: ChecksumAlgorithm, kind: ObjectChecksum.Kind)? {

@@ -9,6 +9,9 @@ struct BucketEntry {
     /// What the counters in the store count in the digest; `nil`: none are stored yet (the bucket was made in this batch).
     var countersContribution: StateDigest?
     var countersAreDirty: Bool
+
+    @inline(__always)
+    fileprivate mutating func change<Result>(by body: (inout BucketEntry) -> Result) -> Result { body(&self) }
 }
 
 /// The buckets that were used lately: their records, and their counters, which change with nearly every operation and are
@@ -34,18 +37,22 @@ struct BucketCache {
 
     subscript(name: String) -> BucketEntry? { current?.name == name ? current : recent[name] ?? older[name] }
 
+    /// Looks at an entry in place, and makes it the current one. - Returns: nil if there is none.
+    @inline(__always)
+    mutating func withRecord<Result>(_ name: String, _ body: (borrowing BucketRecord) -> Result) -> Result? {
+        withEntry(name) { body($0.record) }
+    }
+
     /// Changes an entry in place. - Returns: nil if there is none.
     @inline(__always)
     private mutating func withEntry<Result>(_ name: String, _ body: (inout BucketEntry) -> Result) -> Result? {
-        var entry = current.take()
-        if entry?.name != name {
-            if let entry { recent[entry.name] = entry }
-            entry = recent[name] ?? older[name]
-        }
-        guard var entry = consume entry else { return nil }
-        let result = body(&entry)
-        current = consume entry
-        return result
+        if current?.name != name { makeCurrent(name) }
+        return current?.change(by: body)
+    }
+
+    private mutating func makeCurrent(_ name: String) {
+        if let current { recent[current.name] = current }
+        current = recent[name] ?? older[name]
     }
 
     /// - Precondition: there is none of that name.

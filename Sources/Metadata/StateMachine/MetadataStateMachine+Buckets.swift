@@ -21,11 +21,19 @@ extension MetadataStateMachine {
     mutating func bucket(
         _ reference: BucketReference, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketView {
-        guard let entry = try loadBucket(reference.name, writer) else { throw .refused(.noSuchBucket) }
-        try refuse(reference.refusal(entry.record, access: access?.record.version))
-        return BucketView(
-            name: reference.name, id: entry.record.id, versioning: entry.record.versioning,
-            owner: entry.record.owner.canonicalID)
+        let version = access?.record.version
+        func view(of record: borrowing BucketRecord) -> Result<BucketView, MetadataError> {
+            if let refusal = reference.refusal(record, access: version) { return .failure(refusal) }
+            return .success(
+                BucketView(name: reference.name, id: record.id, versioning: record.versioning, owner: record.owner.canonicalID))
+        }
+        var found = bucketCache.withRecord(reference.name, view)
+        if case nil = found { found = try loadBucket(reference.name, writer).map { view(of: $0.record) } }
+        switch found {
+        case nil: throw .refused(.noSuchBucket)
+        case .failure(let refusal)?: throw .refused(refusal)
+        case .success(let bucket)?: return bucket
+        }
     }
 
     private mutating func loadBucket(

@@ -52,7 +52,7 @@ extension MetadataStateMachine {
         let manifest = ManifestRecord(
             upload: uploadID, parts: chosen.map { ManifestRecord.Part(number: $0.number, record: $0.record) })
         let content = NewContent(inlineBytes: .inline(inlineBytes), manifest: manifest)
-        let versionID = try place(record, content, over: state, context, &writer, &effects)
+        let versionID = try place(&record, content, over: state, context, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))
     }
 

@@ -33,11 +33,22 @@ struct FeedState {
     }
 }
 
+/// What the feed tells of a version.
+struct ChangedVersion {
+    var size: UInt64 = 0
+    var etag = ETag(high: 0, low: 0)
+    var tags: [ResourceTag] = []
+}
+
+extension ChangedVersion {
+    init(_ record: borrowing VersionRecord) { self.init(size: record.size, etag: record.etag, tags: record.attributes.tags) }
+}
+
 extension MetadataStateMachine {
     /// Keeps what a change did, for those who follow the feed.
     mutating func keep(
         _ kind: ChangeRecord.Kind, of bucket: BucketView, _ context: ChangeContext, key: [UInt8] = [],
-        versionID: VersionID? = nil, record: VersionRecord? = nil, means: ChangeCause.Means? = nil,
+        versionID: VersionID? = nil, version: ChangedVersion = ChangedVersion(), means: ChangeCause.Means? = nil,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) {
         guard var history = feed.history else { return }
@@ -51,8 +62,7 @@ extension MetadataStateMachine {
         let change = ChangeRecord(
             kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
             bucketID: bucket.id, key: key,
-            versionID: versionID, size: record?.size ?? 0, etag: record?.etag ?? ETag(high: 0, low: 0),
-            tags: record?.attributes.tags ?? []
+            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags
         ).encode()
         feed.byteCount += UInt64(change.count)
         writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)

@@ -32,12 +32,12 @@ extension MetadataStateMachine {
             record.flags.insert(.hasSingleBody)
             record.bodyID = stored.id
         }
-        let versionID = try place(record, NewContent(inlineBytes: request.body), over: state, context, &writer, &effects)
+        let versionID = try place(&record, NewContent(inlineBytes: request.body), over: state, context, &writer, &effects)
         if case .stored(let stored) = request.body { effects.referencedBodies.append(stored) }
         return .put(Self.result(record, versionID, bucket))
     }
 
-    static func result(_ record: VersionRecord, _ versionID: VersionID, _ bucket: BucketView) -> PutObjectResult {
+    static func result(_ record: borrowing VersionRecord, _ versionID: VersionID, _ bucket: BucketView) -> PutObjectResult {
         PutObjectResult(
             versionID: versionID, etag: record.etag, size: record.size,
             lastModifiedMilliseconds: record.modifiedMilliseconds, checksum: record.checksum,
@@ -68,10 +68,10 @@ extension MetadataStateMachine {
             if let newest = state.newest { try remove(newest, from: state, context, &writer, &effects) }
             return DeleteObjectResult(versionID: nil, isDeleteMarker: false)
         }
-        let marker = VersionRecord(
+        var marker = VersionRecord(
             flags: .isDeleteMarker, modifiedMilliseconds: context.timestamp, size: 0, etag: ETag(high: 0, low: 0),
             checksum: nil, owner: owner, attributes: ObjectAttributes(), bodyHash: 0, bodyID: nil)
-        let versionID = try place(marker, NewContent(), over: state, context, &writer, &effects)
+        let versionID = try place(&marker, NewContent(), over: state, context, &writer, &effects)
         return DeleteObjectResult(versionID: versionID, isDeleteMarker: true)
     }
 
@@ -121,7 +121,9 @@ extension MetadataStateMachine {
         }
         record.modifiedMilliseconds = context.timestamp
         writer.put(record.encode(), for: object.key, in: KeySchema.objects, replacing: object.contribution)
-        keep(.metadataChanged, of: bucket, context, key: request.key.bytes, versionID: .null, record: record, &writer)
+        keep(
+            .metadataChanged, of: bucket, context, key: request.key.bytes, versionID: .null, version: ChangedVersion(record),
+            &writer)
         return .put(Self.result(record, .null, bucket))
     }
 

@@ -34,7 +34,7 @@ extension MetadataStateMachine {
         if request.token != nil { record.flags.insert(.hasToken) }
         // A new version of a bucket with a past was not there before.
         if bucket.versioning != .unversioned { record.modifiedMilliseconds = context.timestamp }
-        let versionID = try place(record, content, over: destination, context, &writer, &effects)
+        let versionID = try place(&record, content, over: destination, context, &writer, &effects)
         _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))
     }

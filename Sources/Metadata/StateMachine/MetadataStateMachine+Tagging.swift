@@ -45,7 +45,7 @@ extension MetadataStateMachine {
 
         let id = version.head.flags.versionID(at: version.position)
         writer.put(record.encode(), for: version.key, in: KeySchema.objects, replacing: version.contribution)
-        keep(kind, of: bucket, context, key: key.bytes, versionID: id, record: record, &writer)
+        keep(kind, of: bucket, context, key: key.bytes, versionID: id, version: ChangedVersion(record), &writer)
         return .put(Self.result(record, id, bucket))
     }
 

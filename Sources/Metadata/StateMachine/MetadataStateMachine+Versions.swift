@@ -132,16 +132,15 @@ extension MetadataStateMachine {
 
     /// Writes a version as the key's newest one, and removes the one that it replaces. Nothing is refused from here on.
     ///
-    /// - Parameter record: all but whether it is the null version.
+    /// - Parameter record: all but whether it is the null version, which is added.
     /// - Returns: the id that the version has.
     mutating func place(
-        _ record: VersionRecord, _ content: NewContent, over state: KeyState, _ context: ChangeContext,
+        _ record: inout VersionRecord, _ content: NewContent, over state: KeyState, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> VersionID {
         let isUnversioned = state.bucket.versioning == .unversioned
         let position = isUnversioned ? Self.unversionedPosition : context.position
         let key = state.unversionedKey ?? KeySchema.version(state.bucket.id, state.objectKey, position)
-        var record = record
         var change = CounterChange()
         var replaced: StoredVersion?
         switch state.bucket.versioning {
@@ -172,13 +171,13 @@ extension MetadataStateMachine {
         let versionID = record.flags.versionID(at: position)
         keep(
             record.flags.contains(.isDeleteMarker) ? .deleteMarkerCreated : .objectCreated, of: state.bucket, context,
-            key: state.objectKey, versionID: versionID, record: record,
+            key: state.objectKey, versionID: versionID, version: ChangedVersion(record),
             means: content.manifest == nil || content.sharesBodies ? nil : .multipartUpload, &writer)
         return versionID
     }
 
     private func putContent(
-        _ content: NewContent, _ record: VersionRecord, _ key: [UInt8],
+        _ content: NewContent, _ record: borrowing VersionRecord, _ key: [UInt8],
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         if let bytes = content.inlineBytes?.keptBytes, record.flags.contains(.hasInline) {

@@ -280,7 +280,7 @@ package struct ReplicatedStateMachine {
     ) throws(ApplyFailure) -> MetadataOutcome {
         let decoded: MetadataOperation
         do throws(MetadataOperation.DecodingError) {
-            decoded = try MetadataOperation(decoding: operation.operation)
+            decoded = try MetadataOperation(decoding: operation.operation.span)
         } catch { throw .unknownEntry(entry.index, entry.term, reason: error.reason) }
         do throws(MetadataStoreFailure) {
             if decoded.payload.namesBody, !isQuorum(decoded.bodyHolders) {

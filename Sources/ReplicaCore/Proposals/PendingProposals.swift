@@ -86,8 +86,7 @@ struct PendingProposals: Sendable {
     }
 
     mutating func remove(_ sequenceNumber: SequenceNumber) -> Write? {
-        guard let place = place(of: sequenceNumber), let write = slots[place] else { return nil }
-        slots[place] = nil
+        guard let place = place(of: sequenceNumber), let write = slots[place].take() else { return nil }
         count -= 1
         byteCount -= write.operation.count
         while head < slots.count, slots[head] == nil { head += 1 }

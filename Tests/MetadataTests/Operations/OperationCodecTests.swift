@@ -211,3 +211,7 @@ import Testing
         }
     }
 }
+
+extension MetadataOperation {
+    fileprivate init(decoding bytes: [UInt8]) throws(DecodingError) { try self.init(decoding: bytes.span) }
+}

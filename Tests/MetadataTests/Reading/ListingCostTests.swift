@@ -102,10 +102,10 @@ final class CountingReader: KeyValueReader {
 
     var moves: Moves { counter.moves }
 
-    func withValue<Result>(
-        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Result
-    ) throws(KeyValueStoreError) -> Result? {
-        try base.withValue(key, in: family, tier: tier, body)
+    func read(
+        _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
+    ) throws(KeyValueStoreError) -> Bool {
+        try base.read(key, in: family, tier: tier, body)
     }
 
     func makeCursor(

@@ -50,7 +50,8 @@ struct ChangeFeedTests {
         var bench = try ApplyBench()
         try bench.apply(.raiseVersion(.changeFeed))
         for number in UInt64(10)..<30 {
-            var operation = try MetadataOperation(decoding: TestOperations.put(String(repeating: "k", count: Int(number)), 1))
+            let put = try TestOperations.put(String(repeating: "k", count: Int(number)), 1)
+            var operation = try MetadataOperation(decoding: put.span)
             operation.timestamp = 1000 * number
             try bench.operation(3, sequenceNumber: number, mark: 1, operation.encoded)
             // Not every entry has a change.
