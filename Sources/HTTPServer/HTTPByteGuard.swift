@@ -1,6 +1,7 @@
 import NIOCore
+import NIOHTTP1
 
-/// Stands between the socket and NIOHTTP1's decoder: bounds what arrives, and hands over one message at a time.
+/// Feeds NIOHTTP1's decoder: bounds what arrives, and hands over one message at a time. The next handler gets what the decoder makes of it.
 ///
 /// The decoder by itself turns a whole read into events, however many requests it holds; it buffers a header without end when the
 /// bytes are spaces; and it reports a long target, long headers and many headers as one error. So here bytes and line ends are
@@ -17,10 +18,9 @@ import NIOCore
 ///
 /// It also counts the bytes in both directions, because nothing else sees both, and joins small parts of responses, so that one with a
 /// small body leaves as one buffer. What the client does not read is held for it, and counted as such.
-final class HTTPByteGuard: ChannelDuplexHandler {
+final class HTTPByteGuard: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
-    typealias InboundOut = ByteBuffer
-    typealias OutboundIn = ByteBuffer
+    typealias InboundOut = HTTPServerRequestPart
     typealias OutboundOut = ByteBuffer
 
     private enum Mode {
@@ -50,6 +50,11 @@ final class HTTPByteGuard: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
     private var mode = Mode.head
     private var held = ByteBuffer()
+    /// Called directly: a `ByteToMessageHandler` would gather the bytes a second time. The decoder must not be re-entered, which
+    /// `isDelivering` sees to in that handler's place.
+    private let decoder: HTTPRequestDecoder
+    /// Handed to the decoder, which needs them again: the beginning of a name or a value.
+    private var undecoded: ByteBuffer?
     /// Small parts of responses until the next flush.
     private var joined = ByteBuffer()
     /// Passed on, and not counted as held yet.
@@ -75,6 +80,13 @@ final class HTTPByteGuard: ChannelDuplexHandler {
         self.limits = limits
         self.counters = counters
         self.client = client
+        // Heads are bounded here; the decoder's own limits, and that on `undecoded`, bound the trailers of chunked bodies.
+        var decoderLimits = NIOHTTPDecoderLimitConfiguration()
+        decoderLimits.maxHeaderFieldSize = limits.headByteCountMax
+        decoderLimits.maxHeaderListSize = limits.headByteCountMax
+        // One more: the guard is first to find a head's headers too many.
+        decoderLimits.maxHeaderFieldCount = limits.headerCountMax + 1
+        decoder = HTTPRequestDecoder(limitConfiguration: decoderLimits)
     }
 
     // MARK: For the connection
@@ -121,6 +133,7 @@ final class HTTPByteGuard: ChannelDuplexHandler {
         mode = .discarding
         awaitsVerdict = false
         held = ByteBuffer()
+        undecoded = nil
     }
 
     /// Feeds the decoder what may be fed. Called within, it returns at once, and the call under way goes on.
@@ -135,13 +148,32 @@ final class HTTPByteGuard: ChannelDuplexHandler {
             }
             guard let piece = nextPiece(context) else { break }
             pieceCount += 1
-            context.fireChannelRead(wrapInboundOut(piece))
+            decode(piece, context)
             if awaitsVerdict {
                 // What looks like a head's end was none to the decoder (the preface of HTTP/2).
                 refuse(.malformedRequest, context)
             }
         }
         isDelivering = false
+    }
+
+    private func decode(_ piece: consuming ByteBuffer, _ context: ChannelHandlerContext) {
+        var bytes = consume piece
+        if var earlier = undecoded.take() {
+            earlier.discardReadBytes()
+            earlier.writeBuffer(&bytes)
+            bytes = earlier
+        }
+        do {
+            _ = try decoder.decode(context: context, buffer: &bytes)
+            // The decoder keeps any number of spaces before the value of a trailer.
+            guard bytes.readableBytes <= limits.headByteCountMax else { throw HTTPParserError.headerOverflow }
+            if bytes.readableBytes > 0 { undecoded = bytes }
+        } catch {
+            // The decoder cannot go on.
+            discard()
+            context.fireErrorCaught(error)
+        }
     }
 
     private func pause(_ context: ChannelHandlerContext) {
@@ -158,9 +190,12 @@ final class HTTPByteGuard: ChannelDuplexHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        decoder.decoderAdded(context: context)
     }
 
+    /// Never within `decode`: a channel removes its handlers on a later turn than it closes.
     func handlerRemoved(context: ChannelHandlerContext) {
+        decoder.decoderRemoved(context: context)
         self.context = nil
     }
 
@@ -175,8 +210,11 @@ final class HTTPByteGuard: ChannelDuplexHandler {
         deliver()
     }
 
-    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        let bytes = unwrapOutboundIn(data)
+    // MARK: Responses
+
+    /// All that the connection sends goes this way, and so stays in order.
+    func write(_ bytes: ByteBuffer, promise: EventLoopPromise<Void>? = nil) {
+        guard let context else { return promise?.fail(ChannelError.ioOnClosedChannel) ?? () }
         counters.bytesSent.increment(by: bytes.readableBytes)
         guard promise == nil, bytes.readableBytes <= Self.joinedPartByteCountMax else {
             writeJoined(context)
@@ -193,16 +231,15 @@ final class HTTPByteGuard: ChannelDuplexHandler {
         }
     }
 
-    func flush(context: ChannelHandlerContext) {
+    func flush() {
+        guard let context else { return }
         writeJoined(context)
         context.flush()
     }
 
     private func writeJoined(_ context: ChannelHandlerContext) {
         guard joined.readableBytes > 0 else { return }
-        let bytes = joined
-        joined = ByteBuffer()
-        pass(bytes, nil, context)
+        pass(exchange(&joined, with: ByteBuffer()), nil, context)
     }
 
     private func pass(_ bytes: ByteBuffer, _ promise: EventLoopPromise<Void>?, _ context: ChannelHandlerContext) {
@@ -279,13 +316,14 @@ final class HTTPByteGuard: ChannelDuplexHandler {
     /// Counts lines up to the head's end or the end of the bytes.
     private func countHead(_ held: ByteBuffer) -> Result<Int, Refusal> {
         let bytes = held.readableBytesUInt8Span
-        var position = 0
+        var (position, line) = (0, line)
+        defer { self.line = line }
         while true {
             if lineCount > 0, line.byteCount == 0, position < bytes.count, bytes[position] == 0x20 || bytes[position] == 0x09 {
                 return .failure(Refusal(reason: .malformedRequest))
             }
             let end = line.next(in: bytes, from: &position)
-            if let reason = judge(end) {
+            if let reason = judge(end, byteCount: end?.byteCount ?? line.byteCount) {
                 return .failure(Refusal(reason: reason))
             }
             guard let end else { return .success(position) }
@@ -304,9 +342,8 @@ final class HTTPByteGuard: ChannelDuplexHandler {
     }
 
     /// - Parameter end: the line that ended, or `nil` for the unfinished one.
-    private func judge(_ end: HTTPLineCounter.Line?) -> HTTPProtocolViolation? {
+    private func judge(_ end: HTTPLineCounter.Line?, byteCount: Int) -> HTTPProtocolViolation? {
         if let end, !end.endsInCRLF { return .malformedRequest }
-        let byteCount = end?.byteCount ?? line.byteCount
         guard lineCount > 0 else {
             // Two more for the line's end.
             if byteCount > limits.requestLineByteCountMax + 2 { return .requestLineTooLong }
@@ -318,4 +355,8 @@ final class HTTPByteGuard: ChannelDuplexHandler {
         // `lineCount` is the number of headers before this line and the request line.
         return lineCount > limits.headerCountMax ? .tooManyHeaders : nil
     }
+}
+
+extension HTTPServerLimits {
+    fileprivate var headByteCountMax: Int { requestLineByteCountMax + headersByteCountMax }
 }

@@ -10,7 +10,10 @@ extension HTTPConnection {
         guard phase != .closed, let context else { return }
         phase = .closing
         deadline = loop.deadline(after: server.timeouts.sendWindow)
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { _ in
+        let flushed = context.eventLoop.makePromise(of: Void.self)
+        input.write(ByteBuffer(), promise: flushed)
+        input.flush()
+        flushed.futureResult.assumeIsolated().whenComplete { _ in
             guard self.phase == .closing else { return }
             if lingers {
                 self.linger()

@@ -75,7 +75,6 @@ extension HTTPConnection {
 
     /// The response of which the head says all, or whose body is at hand.
     func writeWhole(_ response: HTTPResponse) {
-        guard let context else { return }
         var bytes = ByteBufferAllocator().buffer(capacity: Self.smallResponseByteCountMax)
         var body: ByteBuffer?
         switch response.body {
@@ -94,20 +93,20 @@ extension HTTPConnection {
             bytes.writeImmutableBuffer(small)
             body = nil
         }
-        context.write(wrapOutboundOut(bytes), promise: nil)
-        if let body, body.readableBytes > 0 { context.write(wrapOutboundOut(body), promise: nil) }
+        input.write(bytes)
+        if let body, body.readableBytes > 0 { input.write(body) }
         flushSoon()
     }
 
     /// - Returns: whether a body has to be produced.
     private func beginStream(_ response: HTTPResponse, byteCount: UInt64?, number: UInt64) -> Bool {
-        guard isAnswering(number), let context else { return false }
+        guard isAnswering(number) else { return false }
         exchange.keepsAlive = keepsAlive(after: response) && (byteCount != nil || !exchange.isHTTP10)
         let framing: HTTPResponseFraming =
             if let byteCount { .length(byteCount) } else if exchange.isHTTP10 { .close } else { .chunked }
         var head = ByteBuffer()
         writeHead(of: response, framing: framing, to: &head)
-        context.write(wrapOutboundOut(head), promise: nil)
+        input.write(head)
         guard !exchange.isHead, response.status.allowsBody else {
             flushSoon()
             finishResponse()
@@ -125,7 +124,7 @@ extension HTTPConnection {
     func writeBody(
         _ bytes: ByteBuffer, number: UInt64, writer: @escaping HTTPExchange.Writer
     ) {
-        guard isAnswering(number), let context, case .body(let remaining) = exchange.response else {
+        guard isAnswering(number), case .body(let remaining) = exchange.response else {
             writer(.failure(.connectionClosed))
             return
         }
@@ -149,7 +148,7 @@ extension HTTPConnection {
             written = ByteBuffer()
             written.write(chunk: bytes)
         }
-        context.write(wrapOutboundOut(written), promise: nil)
+        input.write(written)
         exchange.writer = writer
         exchange.pieceStart = .now()
         exchange.producedByteCount = 0
@@ -160,7 +159,7 @@ extension HTTPConnection {
         isPieceFlushScheduled = true
         loop.inbox.execute {
             self.isPieceFlushScheduled = false
-            self.context?.flush()
+            self.input.flush()
             self.resumeWriter()
         }
         resumeWriter(keepsPace: keepsPace)
@@ -182,14 +181,14 @@ extension HTTPConnection {
     }
 
     private func endStream(isWhole: Bool, number: UInt64) {
-        guard isAnswering(number), let context else { return }
+        guard isAnswering(number) else { return }
         guard isWhole, case .body(let remaining) = exchange.response, (remaining ?? 0) == 0 else {
             // The client must see a broken transfer, not a short object.
             closeNow()
             return
         }
         if remaining == nil, !exchange.isHTTP10 {
-            context.write(wrapOutboundOut(ByteBuffer(staticString: "0\r\n\r\n")), promise: nil)
+            input.write(ByteBuffer(staticString: "0\r\n\r\n"))
         }
         flushSoon()
         finishResponse()

@@ -7,8 +7,7 @@ import NIOSSL
 /// the last of its channel's handlers:
 ///
 /// ```
-///   socket (TLS) ◄──► HTTPByteGuard ──► HTTPRequestDecoder ──► HTTPConnection
-///                          ▲────────────────────────────────────────┘
+///   socket (TLS) ◄──► HTTPByteGuard, with HTTPRequestDecoder ◄──► HTTPConnection
 /// ```
 ///
 /// ```
@@ -31,7 +30,6 @@ import NIOSSL
 /// from elsewhere, hop to it before they touch the connection. `deinit` may run elsewhere, when nothing refers to the connection any more.
 final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked Sendable {
     typealias InboundIn = HTTPServerRequestPart
-    typealias OutboundOut = ByteBuffer
 
     enum Phase {
         case awaitingHead
@@ -176,10 +174,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         switch error {
-        case HTTPParserError.invalidEOFState:
-            // The client closed in the middle of a request: `channelInactive` follows.
-            break
-        case is HTTPParserError, is ByteToMessageDecoderError.PayloadTooLargeError:
+        case is HTTPParserError:
             receiveMalformed()
         default:
             loop.logger.debug("a connection failed", metadata: ["error": "\(error)"])
@@ -245,7 +240,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     private func inputTaken() {
         if needsFlush {
             needsFlush = false
-            context?.flush()
+            input.flush()
         }
         if phase == .awaitingHead, isWritable, !isHeadTimed, input.hasHeadBegun {
             isHeadTimed = true
@@ -327,7 +322,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
         if isTakingInput {
             needsFlush = true
         } else {
-            context?.flush()
+            input.flush()
         }
     }
 }

@@ -46,9 +46,8 @@ extension HTTPConnection {
 
     /// Tells the client to send its body.
     func writeInterimResponse() {
-        guard let context else { return }
         server.counters.countResponse(status: 100)
-        context.write(HTTPConnection.wrapOutboundOut(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")), promise: nil)
+        input.write(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
         flushSoon()
     }
 

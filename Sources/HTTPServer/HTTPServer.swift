@@ -49,21 +49,9 @@ package final class HTTPServerPart: ServerPart, @unchecked Sendable {
         // It reads when it wants to.
         try channel.syncOptions?.setOption(.autoRead, value: false)
         if let tls { try channel.pipeline.syncOperations.addHandlers(PlainTextAnswer(), tls) }
-        try channel.pipeline.syncOperations.addHandlers(input, makeDecoder(), connection)
+        try channel.pipeline.syncOperations.addHandlers(input, connection)
         return connection
     }
 
     package func add(to statistics: inout HTTPServerStatistics) { counters.add(to: &statistics) }
-
-    /// Heads are bounded by `HTTPByteGuard`; the decoder's own limits, and that on what it buffers, bound the trailers of chunked bodies.
-    private func makeDecoder() -> ByteToMessageHandler<HTTPRequestDecoder> {
-        let headByteCountMax = limits.requestLineByteCountMax + limits.headersByteCountMax
-        var decoderLimits = NIOHTTPDecoderLimitConfiguration()
-        decoderLimits.maxHeaderFieldSize = headByteCountMax
-        decoderLimits.maxHeaderListSize = headByteCountMax
-        // One more: the guard is first to find a head's headers too many.
-        decoderLimits.maxHeaderFieldCount = limits.headerCountMax + 1
-        return ByteToMessageHandler(
-            HTTPRequestDecoder(limitConfiguration: decoderLimits), maximumBufferSize: headByteCountMax + 16)
-    }
 }

@@ -41,8 +41,10 @@ extension OutputSpan<UInt8> {
     mutating func append(copying bytes: UnsafeBufferPointer<UInt8>) {
         precondition(bytes.count <= freeCapacity, "a text is longer than its room")
         unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
-            _ = unsafe buffer.extracting(initializedCount...).update(fromContentsOf: bytes)
-            initializedCount += bytes.count
+            // The room is checked, so that neither can the sum overflow nor the copy leave the buffer.
+            guard let room = buffer.baseAddress, let start = bytes.baseAddress else { return }
+            unsafe (room + initializedCount).initialize(from: start, count: bytes.count)
+            initializedCount &+= bytes.count
         }
     }
 
@@ -55,29 +57,40 @@ extension OutputSpan<UInt8> {
     }
 
     /// Decimal digits, as many as it takes.
+    @inlinable
     package mutating func append(_ number: UInt64) {
-        if number >= 10 { append(number / 10) }
-        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number % 10))
+        var (low, rest) = (count, number)
+        repeat {
+            append(UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10))
+            rest /= 10
+        } while rest > 0
+        // The last digit came first.
+        var high = count - 1
+        while low < high {
+            swapAt(low, high)
+            (low, high) = (low + 1, high - 1)
+        }
     }
 
     /// Hexadecimal digits in lower case, two for each byte, the most significant first.
+    @inlinable @inline(__always)
     package mutating func append(hexadecimal number: UInt64) {
         append(hexadecimal: UInt32(truncatingIfNeeded: number >> 32))
         append(hexadecimal: UInt32(truncatingIfNeeded: number))
     }
 
     /// All eight digits at once, each in a byte of a word.
-    @inline(__always)
-    private mutating func append(hexadecimal number: UInt32) {
+    @inlinable @inline(__always)
+    mutating func append(hexadecimal number: UInt32) {
         // 0xABCDEFGH to 0x0A0B0C0D0E0F0G0H.
         var digits = UInt64(number)
         digits = (digits | digits << 16) & 0x0000_FFFF_0000_FFFF
         digits = (digits | digits << 8) & 0x00FF_00FF_00FF_00FF
         digits = (digits | digits << 4) & 0x0F0F_0F0F_0F0F_0F0F
         // 1 in each byte whose digit is a letter: those from 10 carry into the next half byte when 6 is added.
-        let letters = (digits + 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
-        let text = digits + 0x3030_3030_3030_3030 + letters * UInt64(UInt8(ascii: "a") - UInt8(ascii: "0") - 10)
-        unsafe withUnsafeBytes(of: text.bigEndian) { unsafe append(copying: $0.bindMemory(to: UInt8.self)) }
+        let letters = (digits &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
+        let text = digits &+ 0x3030_3030_3030_3030 &+ letters &* UInt64(UInt8(ascii: "a") - UInt8(ascii: "0") - 10)
+        unsafe withUnsafeBytes(of: text.bigEndian) { unsafe append(copying: $0.assumingMemoryBound(to: UInt8.self)) }
     }
 }
 
