@@ -28,7 +28,7 @@ package struct S3Identity: Sendable, Hashable {
 
     package var isAnonymous: Bool { accessKey.isEmpty }
     /// Of an account of the configuration, which may do all in it.
-    var isRoot: Bool { recorded == nil && !isAnonymous }
+    var isRoot: Bool { if case nil = recorded { !isAnonymous } else { false } }
 }
 
 /// What a request's right to use its bucket rests on.
@@ -66,6 +66,9 @@ package struct S3Request: Sendable {
     /// Percent-decoded bytes; empty for service- and bucket-level operations. Not yet checked for length or UTF-8.
     package var key: [UInt8]
     package var query: S3Query
+    /// As the client reaches the service.
+    package var host: String?
+    /// Of a request of HTTP: without `Host`, `Content-Length` and those of its signature.
     package var headers: HTTPHeaders
     package var identity: S3Identity
     /// What the caller's right to use the bucket rests on; nil: on owning it.
@@ -89,8 +92,9 @@ package struct S3Request: Sendable {
     package var moment: Moment?
 
     package init(
-        operation: S3Operation, method: HTTPMethod, bucket: String, key: [UInt8], query: S3Query, headers: HTTPHeaders,
-        identity: S3Identity, body: S3RequestBody, requestID: String, nowMilliseconds: UInt64, isSecure: Bool = false,
+        operation: S3Operation, method: HTTPMethod, bucket: String, key: [UInt8], query: S3Query, host: String? = nil,
+        headers: HTTPHeaders, identity: S3Identity, body: S3RequestBody, requestID: String, nowMilliseconds: UInt64,
+        isSecure: Bool = false,
         remoteAddress: SocketAddress? = nil, isVirtualHosted: Bool = false, eventLoop: any EventLoop,
         read: ReadOptions = .linearizable,
         write: WriteConsistency = .strong
@@ -100,6 +104,7 @@ package struct S3Request: Sendable {
         self.bucket = bucket
         self.key = key
         self.query = query
+        self.host = host
         self.headers = headers
         self.identity = identity
         self.body = body

@@ -25,9 +25,10 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         // A public access block must be the newest, and it is rare.
         if request.opensToOthers { return nil }
         // Whether a root user is the bucket's owner, the operation finds out. Others write no entry of the log for that.
-        let own = request.identity.isRoot ? BucketRight(bucketOwner: request.identity.owner) : nil
+        let isRoot = request.identity.isRoot
+        var own: BucketRight? { isRoot ? BucketRight(bucketOwner: request.identity.owner) : nil }
         if request.bucket.isEmpty || request.operation == .createBucket { return own }
-        guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || own == nil else { return own }
+        guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
         guard let rules = bucket.documents.map({ documents[$0, engine.stateID] }) ?? BucketRules() else { return nil }
         // The public access block of the owner's account is an access record, too.
         let isBlockable = rules.mayAdmitEveryone && request.identity.owner.canonicalID != bucket.owner.canonicalID

@@ -35,13 +35,23 @@ package struct BodyPlan: Sendable {
     package init(
         operation: S3Operation, headers: HTTPHeaders, signature: VerifiedSignature, limits: S3Limits
     ) throws(S3Error) {
+        try self.init(
+            operation: operation, contentLength: headers.first(name: "content-length"), headers: headers, signature: signature,
+            limits: limits)
+    }
+
+    /// For headers that have given up their `Content-Length` (`S3HeaderPolicy.Sorted`).
+    init(
+        operation: S3Operation, contentLength: String?, headers: HTTPHeaders, signature: borrowing VerifiedSignature,
+        limits: S3Limits
+    ) throws(S3Error) {
         let kind = operation.bodyKind
         payload = signature.payloadHash
         chunkSigning = signature.chunkSigning
         offloadedHashByteCountMin = limits.offloadedHashByteCountMin
         byteCountMax = limits.entityByteCountMax
         needsMD5 = kind == .object
-        declaredByteCount = try Self.declaredByteCount(headers, payload: signature.payloadHash, kind: kind)
+        declaredByteCount = try Self.declaredByteCount(contentLength, headers, payload: signature.payloadHash, kind: kind)
         if let declaredByteCount, declaredByteCount > byteCountMax {
             throw .entityTooLarge(proposed: declaredByteCount, byteCountMax: byteCountMax)
         }
@@ -53,7 +63,7 @@ package struct BodyPlan: Sendable {
     }
 
     private static func declaredByteCount(
-        _ headers: HTTPHeaders, payload: PayloadHash, kind: S3Operation.BodyKind
+        _ contentLength: String?, _ headers: HTTPHeaders, payload: PayloadHash, kind: S3Operation.BodyKind
     ) throws(S3Error) -> UInt64? {
         if case .chunked = payload {
             guard let text = headers.first(name: "x-amz-decoded-content-length") else { throw .contentLengthMissing }
@@ -63,7 +73,7 @@ package struct BodyPlan: Sendable {
             }
             return count
         }
-        if let text = headers.first(name: "content-length") {
+        if let text = contentLength {
             guard let count = UInt64(text) else {
                 throw .invalidArgument("The content length is not a number.", name: "Content-Length", value: text)
             }
@@ -85,6 +95,7 @@ package struct BodyPlan: Sendable {
     }
 
     private static func trailerNames(_ headers: HTTPHeaders, payload: PayloadHash) throws(S3Error) -> [String] {
+        guard headers.contains(name: "x-amz-trailer") else { return [] }
         let names = headers[canonicalForm: "x-amz-trailer"].map { $0.lowercased() }
         if names.isEmpty { return [] }
         guard case .chunked(_, hasTrailers: true) = payload else {

@@ -2,8 +2,8 @@ import HTTPServer
 import NIOHTTP1
 
 extension AdmittedRequest {
-    /// Headers of the form's request that mean something for the object: its address, and what a bucket's policy may look at.
-    private static let keptHeaderNames = ["host", "referer", "user-agent"]
+    /// Headers of the form's request that a bucket's policy may look at.
+    private static let keptHeaderNames = ["referer", "user-agent"]
 
     /// The PutObject that a form stands for: fields are its headers, and the file will be its body.
     ///
@@ -41,7 +41,8 @@ extension AdmittedRequest {
         let consistency = try S3Consistency([:], isAnonymous: identity.isAnonymous, reads: configuration.readConsistency)
         self.request = S3Request(
             operation: .putObject, method: request.method, bucket: target.bucket, key: Array(key.utf8), query: S3Query(),
-            headers: headers, identity: identity, body: .none, requestID: requestID, nowMilliseconds: now,
+            host: request.headers.first(name: "host"), headers: headers, identity: identity, body: .none, requestID: requestID,
+            nowMilliseconds: now,
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
             eventLoop: request.eventLoop, read: consistency.read, write: consistency.write)
     }

@@ -101,12 +101,4 @@ package struct S3CredentialStore: Sendable {
         }
         throw token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid
     }
-
-    /// Whether the key still means the same, after it has been verified before.
-    func isCurrent(_ identity: S3Identity, nowMilliseconds: UInt64) -> Bool {
-        guard let caller = identity.recorded else { return true }
-        let credential = try? credential(
-            accessKey: identity.accessKey, token: caller.token, nowMilliseconds: nowMilliseconds)
-        return credential?.recorded === caller
-    }
 }

@@ -25,8 +25,8 @@ extension S3Request {
             case .putObject where method == .POST: .post
             default: .put
             }
-        let owner = right?.bucketOwner ?? identity.owner
-        if means == .put, identity.isRoot, identity.owner.canonicalID == owner.canonicalID { return nil }
+        let isOwner = right.map { $0.bucketOwner.canonicalID == identity.owner.canonicalID } ?? true
+        if means == .put, identity.isRoot, isOwner { return nil }
         return ChangeCause(actor: identity.actor, means: means)
     }
 
@@ -46,7 +46,7 @@ extension S3Request {
 
     /// The address of the object, as the client reaches the service.
     var objectAddress: String {
-        let authority = headers.first(name: "host").map { (isSecure ? "https://" : "http://") + $0 } ?? ""
+        let authority = host.map { (isSecure ? "https://" : "http://") + $0 } ?? ""
         return authority + (isVirtualHosted ? "/" : "/\(bucket)/") + PathEscape.encode(key)
     }
 

@@ -6,23 +6,36 @@ package import NIOHTTP1
 /// A header is refused by name where ignoring it would break what it promises (encryption, locks), and
 /// ignored where nothing is lost. docs/s3-compatibility.md has the list.
 package enum S3HeaderPolicy {
-    /// The headers without those that mean nothing once a request is authenticated: of most requests one or two are left. Each later look
-    /// at a header is a walk over all of them.
-    static func unspent(_ headers: HTTPHeaders) -> HTTPHeaders {
-        var unspent: [(String, String)] = []
-        unspent.reserveCapacity(headers.count)
-        for (name, value) in headers where !isSpent(name) { unspent.append((name, value)) }
-        return HTTPHeaders(unspent)
+    /// A request's headers, sorted in one walk. Each later look at `rest` is a walk over it, and most requests have little there.
+    struct Sorted {
+        /// Of a repeated one the first.
+        private(set) var host, contentLength: String?
+        private(set) var authentication = AuthenticationHeaders()
+        /// Without the two, and without those that mean nothing once a request is authenticated.
+        var rest = HTTPHeaders()
+
+        init(_ headers: HTTPHeaders) {
+            var kept: [(String, String)] = []
+            for (name, value) in headers {
+                if ASCIICase.equal(name, "host") {
+                    if case nil = host { host = value }
+                } else if ASCIICase.equal(name, "content-length") {
+                    if case nil = contentLength { contentLength = value }
+                } else if !authentication.take(name, value), !isSpent(name) {
+                    if kept.isEmpty { kept.reserveCapacity(headers.count) }
+                    kept.append((name, value))
+                }
+            }
+            if !kept.isEmpty { rest = HTTPHeaders(kept) }
+        }
     }
 
     private static func isSpent(_ name: String) -> Bool {
         // The length rules most names out.
         switch name.utf8.count {
         case 6: ASCIICase.equal(name, "accept")
-        case 10: ASCIICase.equal(name, "connection") || ASCIICase.equal(name, "x-amz-date")
-        case 13: ASCIICase.equal(name, "authorization")
+        case 10: ASCIICase.equal(name, "connection")
         case 15: ASCIICase.equal(name, "accept-encoding") || ASCIICase.equal(name, "amz-sdk-request")
-        case 20: ASCIICase.equal(name, "x-amz-content-sha256")
         case 21: ASCIICase.equal(name, "amz-sdk-invocation-id")
         default: false
         }

@@ -23,21 +23,21 @@ package struct S3Target: Sendable, Equatable {
     ///     covers, so that a target in absolute form must name the same host then, as RFC 9112, 3.2 asks of clients.
     /// - Throws: `InvalidURI` when an escape is broken, a name is not UTF-8, the target has no path or names another host.
     package init(parsing target: String, host: String? = nil, domains: S3Domains = S3Domains()) throws(S3Error) {
-        var bytes = Array(target.utf8)[...]
+        var bytes = Array(target.utf8)
         if bytes.first != UInt8(ascii: "/") {
-            let (authority, path) = try Self.partsOfAbsoluteForm(bytes)
+            let (authority, path) = try Self.partsOfAbsoluteForm(bytes[...])
             guard domains.isEmpty || ASCIICase.equal(String(decoding: authority, as: UTF8.self), host ?? "") else {
                 throw .invalidURI
             }
-            bytes = path
+            bytes = Array(path)
         }
 
-        let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
-        let rawPath = bytes[..<pathEnd]
-        self.rawPath = Array(rawPath)
-        self.path = try Self.percentDecoded(rawPath)
-
-        self.query = pathEnd < bytes.endIndex ? try Self.parseQuery(bytes[(pathEnd + 1)...]) : S3Query()
+        let queryMark = bytes.firstIndex(of: UInt8(ascii: "?"))
+        let rawPath = queryMark.map { Array(bytes[..<$0]) } ?? bytes
+        let hasEscapes = rawPath.contains(UInt8(ascii: "%"))
+        self.rawPath = rawPath
+        path = hasEscapes ? try Self.percentDecoded(rawPath[...]) : rawPath
+        if let queryMark { query = try Self.parseQuery(bytes[(queryMark + 1)...]) } else { query = S3Query() }
         if let bucket = host.flatMap({ domains.bucket(host: $0) }) {
             self.bucket = bucket
             self.key = Array(path.dropFirst())
@@ -51,7 +51,8 @@ package struct S3Target: Sendable, Equatable {
         let bucket = afterSlash[..<bucketEnd]
         let name = try Self.text(bucket)
         self.bucket = name
-        self.key = try Self.percentDecoded(afterSlash[bucketEnd...].dropFirst())
+        let key = afterSlash[bucketEnd...].dropFirst()
+        self.key = hasEscapes ? try Self.percentDecoded(key) : Array(key)
         guard !(name.isEmpty && afterSlash.count > 0) else { throw .invalidBucketName(name, .length) }
     }
 
@@ -95,7 +96,7 @@ package struct S3Target: Sendable, Equatable {
 
     /// - Throws: `InvalidURI` where the decoded bytes are not UTF-8.
     private static func text(_ encoded: ArraySlice<UInt8>) throws(S3Error) -> String {
-        let bytes = try percentDecoded(encoded)
+        let bytes = encoded.contains(UInt8(ascii: "%")) ? try percentDecoded(encoded)[...] : encoded
         guard let text = String(utf8: bytes.span) else { throw .invalidURI }
         return text
     }

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 
 /// A request that is known to come from the identity it names. Its body is still to be read and verified.
-package struct AdmittedRequest {
+package struct AdmittedRequest: Sendable {
     /// As the operation gets it, but for the body.
     package var request: S3Request
     let plan: BodyPlan
@@ -21,30 +21,33 @@ package struct AdmittedRequest {
         let target = try S3Target(
             parsing: request.target, host: configuration.domains.isEmpty ? nil : request.headers.first(name: "host"),
             domains: configuration.domains)
-        let sent = try PresignedHeaders.merged(request.headers, with: target.query)
-        let resource = sent.contains(name: "x-amz-account-id") ? target.resourceOfAccount : target
-        let operation = try S3Router.route(method: request.method, target: resource, headers: sent)
+        var sent = S3HeaderPolicy.Sorted(try PresignedHeaders.merged(request.headers, with: target.query))
+        let resource = sent.rest.contains(name: "x-amz-account-id") ? target.resourceOfAccount : target
+        let operation = try S3Router.route(method: request.method, target: resource, headers: sent.rest)
         named = operation
 
+        // `merged` has added headers of authentication only for a URL of Version 2, whose verification merges them itself.
         let signature = try verifier.verify(
-            method: request.method, target: target, headers: request.headers, nowMilliseconds: now,
+            method: request.method, target: target, headers: request.headers, sent.authentication, nowMilliseconds: now,
             isForAnyRegion: operation.tellsRegion)
         if case .notImplemented(let name) = operation {
             throw signature.identity.isAnonymous ? .accessDenied() : .notImplemented(operation: name)
         }
 
-        var headers = S3HeaderPolicy.unspent(sent)
-        try S3HeaderPolicy.check(headers)
+        try S3HeaderPolicy.check(sent.rest)
         let isAnonymous = signature.identity.isAnonymous
         if isAnonymous, target.query.items.contains(where: { $0.name.hasPrefix("response-") }) {
             throw .invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
         }
-        let consistency = try S3Consistency(headers, isAnonymous: isAnonymous, reads: configuration.readConsistency)
-        plan = try BodyPlan(operation: operation, headers: headers, signature: signature, limits: configuration.limits)
-        S3HeaderPolicy.removeTransferCoding(from: &headers)
+        let consistency = try S3Consistency(sent.rest, isAnonymous: isAnonymous, reads: configuration.readConsistency)
+        plan = try BodyPlan(
+            operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
+            limits: configuration.limits)
+        S3HeaderPolicy.removeTransferCoding(from: &sent.rest)
         self.request = S3Request(
             operation: operation, method: request.method, bucket: resource.bucket, key: resource.key, query: resource.query,
-            headers: headers, identity: signature.identity, body: .none, requestID: requestID, nowMilliseconds: now,
+            host: sent.host, headers: sent.rest, identity: signature.identity, body: .none, requestID: requestID,
+            nowMilliseconds: now,
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
             eventLoop: request.eventLoop,
             read: consistency.read, write: consistency.write)

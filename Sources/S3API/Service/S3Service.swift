@@ -63,8 +63,8 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
                 await response(call) { () async throws(S3Error) in try await preflight(request) }
             }
         }
-        guard let origin = request.headers.first(name: "origin") else { return reply(to: call) }
-        return .promised { [self] promise in
+        guard let origin = request.headers.first(name: "origin") else { return reply(to: consume call) }
+        return .promised { [self, call] promise in
             Task {
                 var call = call
                 call.crossOriginHeaders = await crossOriginHeaders(for: request, origin: origin)
@@ -73,8 +73,8 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         }
     }
 
-    private func reply(to call: S3Call) -> HTTPReply {
-        var call = call
+    private func reply(to call: consuming S3Call) -> HTTPReply {
+        var call = consume call
         if let target = target(ofForm: call.request) {
             call.operation = .postObject
             return .later { [self, call] in
@@ -88,7 +88,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
                 call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.operation
             )
-            return try reply(to: admitted, call)
+            return try reply(to: consume admitted, call)
         } catch {
             // The key may have been made on another node a moment ago.
             guard !call.isNewest, error.isUnknownCredential else {
@@ -110,14 +110,14 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     }
 
     private func reply(to admitted: consuming AdmittedRequest, _ call: S3Call) throws(S3Error) -> HTTPReply {
-        let (plan, body, eventLoop) = (admitted.plan, call.request.body, call.request.eventLoop)
+        let (body, eventLoop) = (call.request.body, call.request.eventLoop)
         var right = operations.access.rightAtHand(of: admitted.request)
         // The body may take longer than the access records stay as they are.
         if case .streamed = body, right?.access != nil { right = nil }
         guard let decided = right,
-            let verified = try S3RequestBody(atOnce: body, plan: plan, hashing: hashing, eventLoop: eventLoop)
+            let verified = try S3RequestBody(atOnce: body, plan: admitted.plan, hashing: hashing, eventLoop: eventLoop)
         else {
-            let (waiting, right) = (admitted.request, right)
+            let (waiting, plan, right) = (admitted.request, admitted.plan, right)
             return .later(holding: waiting.heldByteCount) { [self] in
                 await response(call) { () async throws(S3Error) in
                     var request = waiting
@@ -137,7 +137,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         }
         admitted.request.admit(decided)
         admitted.request.body = verified
-        let exchange = S3Exchange(admitted.request, call)
+        let exchange = S3Exchange(consume admitted, call)
         return reply(in: exchange) { () throws(S3Error) in try operations.answer(exchange.request) }
     }
 
@@ -339,11 +339,14 @@ private struct S3Call: Sendable {
 
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.
 private final class S3Exchange: Sendable {
-    let request: S3Request
+    /// Whole, as a part of it could only be copied.
+    private let admitted: AdmittedRequest
     let call: S3Call
 
-    init(_ request: consuming S3Request, _ call: S3Call) {
-        self.request = request
+    var request: S3Request { @inline(__always) _read { yield admitted.request } }
+
+    init(_ admitted: consuming AdmittedRequest, _ call: S3Call) {
+        self.admitted = admitted
         self.call = call
     }
 }

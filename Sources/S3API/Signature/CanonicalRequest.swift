@@ -1,3 +1,5 @@
+import HTTPServer
+import Metadata
 package import NIOHTTP1
 
 /// The canonical form of a request that Signature Version 4 hashes ("Authenticating Requests: Using the Authorization Header").
@@ -11,34 +13,38 @@ package import NIOHTTP1
 /// UNSIGNED-PAYLOAD                       hash of the payload, or what stands for it
 /// ```
 package struct CanonicalRequest: Sendable {
-    package private(set) var bytes: [UInt8] = []
+    package let bytes: [UInt8]
 
     package init(
         method: HTTPMethod, path: CanonicalPath, query: S3Query, headers: SignedHeaders, payloadHash: String
     ) {
-        bytes.reserveCapacity(512)
-        bytes.append(contentsOf: method.rawValue.utf8)
-        bytes.append(UInt8(ascii: "\n"))
-        switch path {
-        case .encoded(let decoded): Self.appendEncoded(decoded, keepingSlashes: true, to: &bytes)
-        case .asSent(let raw): bytes.append(contentsOf: raw)
+        let path =
+            switch path {
+            case .encoded(let decoded): Self.encoded(decoded, keepingSlashes: true)
+            case .asSent(let raw): raw
+            }
+        let (method, query, names, ranges) = (method.rawValue, Self.text(of: query), headers.names.text, headers.names.ranges)
+        // Each name is there twice, with a separator; each value has a line's end.
+        let headersByteCount = headers.values.reduce(2 * (names.count + 1)) { $0 + ($1?.utf8.count ?? 0) + 1 }
+        let byteCount = method.utf8.count + path.count + query.count + headersByteCount + payloadHash.utf8.count + 4
+        bytes = [UInt8](byteCountMax: byteCount) { text in
+            text.append(copying: method)
+            text.append("\n")
+            text.append(copying: path.span)
+            text.append("\n")
+            text.append(copying: query.span)
+            text.append("\n")
+            for place in ranges.indices {
+                text.append(copying: names.span.extracting(ranges[place]))
+                text.append(":")
+                if let value = headers.values[place] { text.append(copying: value) }
+                text.append("\n")
+            }
+            text.append("\n")
+            text.append(copying: names.span)
+            text.append("\n")
+            text.append(copying: payloadHash)
         }
-        bytes.append(UInt8(ascii: "\n"))
-        appendQuery(query)
-        bytes.append(UInt8(ascii: "\n"))
-        for (name, value) in zip(headers.names, headers.values) {
-            bytes.append(contentsOf: name.utf8)
-            bytes.append(UInt8(ascii: ":"))
-            bytes.append(contentsOf: value.utf8)
-            bytes.append(UInt8(ascii: "\n"))
-        }
-        bytes.append(UInt8(ascii: "\n"))
-        for (position, name) in headers.names.enumerated() {
-            if position > 0 { bytes.append(UInt8(ascii: ";")) }
-            bytes.append(contentsOf: name.utf8)
-        }
-        bytes.append(UInt8(ascii: "\n"))
-        bytes.append(contentsOf: payloadHash.utf8)
     }
 
     /// How the path goes into the canonical request.
@@ -52,36 +58,28 @@ package struct CanonicalRequest: Sendable {
 
     // MARK: Query
 
-    private mutating func appendQuery(_ query: S3Query) {
-        let signature = "X-Amz-Signature"
-        if query.items.count == 1, let only = query.items.first, only.name != signature {
-            Self.appendItem(only, to: &bytes)
-            return
-        }
-        let items = query.items.lazy.filter { $0.name != signature }.map { item in
-            (Self.encoded(Array(item.name.utf8)), Self.encoded(item.value ?? []))
+    private static func text(of query: S3Query) -> [UInt8] {
+        if query.items.isEmpty { return [] }
+        let items = query.items.lazy.filter { $0.name != "X-Amz-Signature" }.map { item in
+            (encoded(Array(item.name.utf8)), encoded(item.value ?? []))
         }
         let sorted = Array(items).sorted { left, right in
             left.0 == right.0 ? left.1.lexicographicallyPrecedes(right.1) : left.0.lexicographicallyPrecedes(right.0)
         }
+        var bytes: [UInt8] = []
         for (position, item) in sorted.enumerated() {
             if position > 0 { bytes.append(UInt8(ascii: "&")) }
             bytes.append(contentsOf: item.0)
             bytes.append(UInt8(ascii: "="))
             bytes.append(contentsOf: item.1)
         }
+        return bytes
     }
 
-    private static func appendItem(_ item: S3Query.Item, to bytes: inout [UInt8]) {
-        appendEncoded(item.name.utf8, keepingSlashes: false, to: &bytes)
-        bytes.append(UInt8(ascii: "="))
-        appendEncoded(item.value ?? [], keepingSlashes: false, to: &bytes)
-    }
-
-    private static func encoded(_ raw: [UInt8]) -> [UInt8] {
+    private static func encoded(_ raw: [UInt8], keepingSlashes: Bool = false) -> [UInt8] {
         var encoded: [UInt8] = []
         encoded.reserveCapacity(raw.count + 16)
-        appendEncoded(raw, keepingSlashes: false, to: &encoded)
+        appendEncoded(raw, keepingSlashes: keepingSlashes, to: &encoded)
         return encoded
     }
 

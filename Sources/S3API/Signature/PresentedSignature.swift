@@ -8,23 +8,35 @@ package struct AuthenticationHeaders: Sendable {
     package private(set) var contentHash: String?
     package private(set) var securityToken: String?
 
+    init() {}
+
     package init(_ headers: HTTPHeaders) {
-        for (name, value) in headers {
-            // The length rules most headers out.
-            switch name.utf8.count {
-            case 4 where date == nil && ASCIICase.equal(name, "date"): date = value
-            case 10 where amazonDate == nil && ASCIICase.equal(name, "x-amz-date"): amazonDate = value
-            case 13 where authorization == nil && ASCIICase.equal(name, "authorization"): authorization = value
-            case 20 where contentHash == nil && ASCIICase.equal(name, "x-amz-content-sha256"): contentHash = value
-            case 20 where securityToken == nil && ASCIICase.equal(name, "x-amz-security-token"): securityToken = value
-            default: break
-            }
+        for (name, value) in headers { _ = take(name, value) }
+    }
+
+    /// - Returns: whether the header is of no use to operations and policies.
+    @inline(__always)
+    mutating func take(_ name: String, _ value: String) -> Bool {
+        func keep(in field: inout String?) { if case nil = field { field = value } }
+        // The length rules most headers out.
+        switch name.utf8.count {
+        case 10 where ASCIICase.equal(name, "x-amz-date"): keep(in: &amazonDate)
+        case 13 where ASCIICase.equal(name, "authorization"): keep(in: &authorization)
+        case 20 where ASCIICase.equal(name, "x-amz-content-sha256"): keep(in: &contentHash)
+        case 4 where ASCIICase.equal(name, "date"):
+            keep(in: &date)
+            return false
+        case 20 where ASCIICase.equal(name, "x-amz-security-token"):
+            keep(in: &securityToken)
+            return false
+        default: return false
         }
+        return true
     }
 }
 
 /// A Signature Version 4 as a request presents it, taken apart but not yet verified.
-package struct PresentedSignature: Sendable, Equatable {
+package struct PresentedSignature: Sendable {
     /// Where it stood, which decides the code of the errors about it.
     package enum Place: Sendable, Equatable {
         case header
@@ -38,9 +50,9 @@ package struct PresentedSignature: Sendable, Equatable {
     package var place: Place
     package var scope: SigningScope
     /// Names in the order given: in lower case, each once, at most `signedHeaderCountMax`.
-    package private(set) var signedHeaders: [String]
+    package private(set) var signedHeaders: SignedHeaderNames
     /// Hexadecimal, as given.
-    package var signature: String
+    package var signature: Substring
     package var timestamp: S3Timestamp
     /// The timestamp as it goes into the string to sign.
     package var timestampText: String
@@ -48,14 +60,20 @@ package struct PresentedSignature: Sendable, Equatable {
     /// - Returns: `nil` for an anonymous request.
     /// - Throws: `AuthorizationHeaderMalformed`, `AuthorizationQueryParametersError`, `InvalidArgument` (two mechanisms, an
     ///   unknown one), `InvalidRequest` (Signature Version 2), `NotImplemented` (Signature Version 4A), `AccessDenied` (no date).
-    package init?(
-        headers: AuthenticationHeaders, query: S3Query, presignedSecondsMax: Int64
+    /// - Parameter profile: that of the `Authorization` header, if it is known.
+    init?(
+        headers: borrowing AuthenticationHeaders, query: S3Query, presignedSecondsMax: Int64, profile: SigningProfile? = nil
     ) throws(S3Error) {
         let authorization = headers.authorization
         switch (authorization, query.signatureVersion) {
         case (nil, nil): return nil
         case (let value?, .some): throw .twoMechanisms(value)
-        case (let value?, nil): try self.init(authorization: value, headers: headers)
+        case (let value?, nil):
+            if let profile {
+                try self.init(authorization: value, profile, headers: headers)
+            } else {
+                try self.init(authorization: value, headers: headers)
+            }
         case (nil, .version2): throw .unsupportedMechanism
         case (nil, .version4): try self.init(presigned: query, secondsMax: presignedSecondsMax)
         }
@@ -63,7 +81,15 @@ package struct PresentedSignature: Sendable, Equatable {
 
     // MARK: Authorization header
 
-    private init(authorization: String, headers: AuthenticationHeaders) throws(S3Error) {
+    private init(authorization: String, _ profile: SigningProfile, headers: borrowing AuthenticationHeaders) throws(S3Error) {
+        place = .header
+        scope = profile.scope
+        signedHeaders = profile.signedHeaders
+        signature = profile.signature(in: authorization)
+        (timestamp, timestampText) = try Self.timestamp(of: headers)
+    }
+
+    private init(authorization: String, headers: borrowing AuthenticationHeaders) throws(S3Error) {
         let text = Array(authorization.utf8)
         let algorithmEnd = text.firstIndex(of: UInt8(ascii: " ")) ?? text.endIndex
         switch String(decoding: text[..<algorithmEnd], as: UTF8.self) {
@@ -100,12 +126,12 @@ package struct PresentedSignature: Sendable, Equatable {
         self.place = .header
         self.scope = scope
         self.signedHeaders = names
-        self.signature = String(decoding: signature, as: UTF8.self)
+        self.signature = String(decoding: signature, as: UTF8.self)[...]
         (self.timestamp, self.timestampText) = try Self.timestamp(of: headers)
     }
 
     /// `x-amz-date` goes before `Date`, which may be in either form.
-    private static func timestamp(of headers: AuthenticationHeaders) throws(S3Error) -> (S3Timestamp, String) {
+    private static func timestamp(of headers: borrowing AuthenticationHeaders) throws(S3Error) -> (S3Timestamp, String) {
         if let text = headers.amazonDate {
             guard let timestamp = S3Timestamp(basicISO8601: text) else { throw .dateMissing }
             return (timestamp, text)
@@ -135,7 +161,7 @@ package struct PresentedSignature: Sendable, Equatable {
         }
         let (credential, date) = (try parameter("X-Amz-Credential"), try parameter("X-Amz-Date"))
         let (expires, signedHeaders) = (try parameter("X-Amz-Expires"), try parameter("X-Amz-SignedHeaders"))
-        self.signature = try parameter("X-Amz-Signature")
+        self.signature = try parameter("X-Amz-Signature")[...]
         guard let scope = SigningScope(credential: Array(credential.utf8)[...]) else {
             throw .authorizationQueryParameters(
                 "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "
@@ -163,11 +189,11 @@ package struct PresentedSignature: Sendable, Equatable {
     // MARK: Lexical
 
     /// `host;x-amz-date` → names; `nil` unless they are as Signature Version 4 has them, so that a name means one header.
-    private static func headerNames(_ text: ArraySlice<UInt8>) -> [String]? {
+    private static func headerNames(_ text: ArraySlice<UInt8>) -> SignedHeaderNames? {
         let tokens = text.split(separator: UInt8(ascii: ";"), maxSplits: signedHeaderCountMax, omittingEmptySubsequences: false)
         guard tokens.count <= signedHeaderCountMax, tokens.allSatisfy(isLowercaseToken) else { return nil }
         let names = tokens.map { String(decoding: $0, as: UTF8.self) }
-        return Set(names).count == names.count ? names : nil
+        return Set(names).count == names.count ? SignedHeaderNames(names) : nil
     }
 
     /// A header's name (RFC 9110, section 5.6.2) without capitals. A line end, which a presigned URL can spell, would give the

@@ -28,7 +28,7 @@ struct PresentedVersion2Signature: Sendable {
 
     /// - Returns: `nil` where the request presents none, or more than that.
     /// - Throws: `InvalidArgument` for a header that is malformed, `AccessDenied` for a URL that is, or without a date.
-    init?(headers: AuthenticationHeaders, query: S3Query) throws(S3Error) {
+    init?(headers: borrowing AuthenticationHeaders, query: S3Query) throws(S3Error) {
         switch (headers.authorization, query.signatureVersion) {
         case (nil, .version2): try self.init(presigned: query)
         case (let value?, nil) where value.hasPrefix(Self.headerStart): try self.init(authorization: value, headers: headers)
@@ -40,7 +40,7 @@ struct PresentedVersion2Signature: Sendable {
 
     private static let headerStart = "AWS "
 
-    private init(authorization: String, headers: AuthenticationHeaders) throws(S3Error) {
+    private init(authorization: String, headers: borrowing AuthenticationHeaders) throws(S3Error) {
         let text = authorization.utf8.dropFirst(Self.headerStart.utf8.count)
         // An access key may have a colon, Base64 has none.
         guard let colon = text.lastIndex(of: UInt8(ascii: ":")), colon > text.startIndex else {

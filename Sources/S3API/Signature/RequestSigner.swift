@@ -34,7 +34,7 @@ package struct RequestSigner {
         headers.add(
             name: "authorization",
             value: "AWS4-HMAC-SHA256 Credential=\(scope.accessKey)/\(scope.text), "
-                + "SignedHeaders=\(signed.names.joined(separator: ";")), Signature=\(signature(request))")
+                + "SignedHeaders=\(String(decoding: signed.names.text, as: UTF8.self)), Signature=\(signature(request))")
     }
 
     /// The target of a presigned GET.

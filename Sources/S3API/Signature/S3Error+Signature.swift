@@ -82,7 +82,7 @@ extension S3Error {
             details: [
                 Detail("AWSAccessKeyId", presented.scope.accessKey),
                 Detail("StringToSign", String(decoding: stringToSign, as: UTF8.self)),
-                Detail("SignatureProvided", presented.signature),
+                Detail("SignatureProvided", String(presented.signature)),
                 Detail("CanonicalRequest", String(decoding: canonicalRequest, as: UTF8.self)),
             ])
     }

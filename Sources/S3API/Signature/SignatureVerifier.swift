@@ -1,3 +1,4 @@
+import Metadata
 package import NIOHTTP1
 
 /// What `x-amz-content-sha256` says about the body.
@@ -96,23 +97,28 @@ package final class SignatureVerifier: Sendable {
         method: HTTPMethod, target: S3Target, headers: HTTPHeaders, nowMilliseconds: UInt64, isForAnyRegion: Bool = false,
         formHash: String? = nil
     ) throws(S3Error) -> VerifiedSignature {
-        if formHash == nil,
-            let signature = verifyAtOnce(method: method, target: target, headers: headers, nowMilliseconds: nowMilliseconds)
-        {
-            return signature
-        }
-        let authentication = AuthenticationHeaders(headers)
+        try verify(
+            method: method, target: target, headers: headers, AuthenticationHeaders(headers), nowMilliseconds: nowMilliseconds,
+            isForAnyRegion: isForAnyRegion, formHash: formHash)
+    }
+
+    /// - Parameter authentication: as found in `headers`.
+    func verify(
+        method: HTTPMethod, target: S3Target, headers: HTTPHeaders, _ authentication: AuthenticationHeaders,
+        nowMilliseconds: UInt64, isForAnyRegion: Bool, formHash: String? = nil
+    ) throws(S3Error) -> VerifiedSignature {
         let now = S3Timestamp(milliseconds: nowMilliseconds)
-        if acceptsVersion2, formHash == nil,
+        let profile = authentication.authorization.flatMap(profiles.profile)
+        if case nil = profile, acceptsVersion2, formHash == nil,
             let presented = try PresentedVersion2Signature(headers: authentication, query: target.query)
         {
             return try verify(presented, method: method, target: target, headers: headers, nowMilliseconds: nowMilliseconds)
         }
         guard
             let presented = try PresentedSignature(
-                headers: authentication, query: target.query, presignedSecondsMax: limits.presignedSecondsMax)
+                headers: authentication, query: target.query, presignedSecondsMax: limits.presignedSecondsMax, profile: profile)
         else { return try anonymous(authentication) }
-        try checkScope(presented, isForAnyRegion: isForAnyRegion, services: formHash == nil ? ["s3"] : ["iam", "sts"])
+        try checkScope(presented, isForAnyRegion: isForAnyRegion, isForS3: formHash == nil)
         try checkTime(presented, now: now)
         let credential = try credentials.credential(
             accessKey: presented.scope.accessKey,
@@ -125,23 +131,23 @@ package final class SignatureVerifier: Sendable {
         let signedHeaders = SignedHeaders(names: presented.signedHeaders, in: headers)
         try checkNothingIsUnsigned(signedHeaders)
 
-        // What is kept is for the service's region only: clients could name any number of others, and a profile is good for every
-        // operation.
-        let isOurRegion = presented.scope.region == region && formHash == nil
+        // What is kept is for the service's region only: clients could name any number of others.
+        let isKept = presented.scope.region == region && formHash == nil
+        let knownKey = profile.flatMap { $0.secretKey == credential.secretKey ? $0.key : nil }
         let key =
-            isOurRegion
-            ? keys.key(for: presented.scope, secretKey: credential.secretKey)
-            : SigningKey(secretKey: credential.secretKey, scope: presented.scope)
+            knownKey
+            ?? (isKept
+                ? keys.key(for: presented.scope, secretKey: credential.secretKey)
+                : SigningKey(secretKey: credential.secretKey, scope: presented.scope))
         try checkSignature(
             presented, key: key, method: method, target: target, headers: signedHeaders, payload: payload.text)
-        let identity = S3Identity(credential)
-        if isOurRegion, let authorization = authentication.authorization,
-            let profile = SigningProfile(presented, authorization: authorization, identity: identity, key: key)
+        if case nil = knownKey, isKept, let authorization = authentication.authorization,
+            let profile = SigningProfile(presented, authorization: authorization, secretKey: credential.secretKey, key: key)
         {
             profiles.insert(profile)
         }
         return VerifiedSignature(
-            identity: identity, payloadHash: payload.hash,
+            identity: S3Identity(credential), payloadHash: payload.hash,
             chunkSigning: payload.hash.signsChunks
                 ? ChunkSigningContext(
                     key: key, scope: presented.scope, timestamp: presented.timestampText,
@@ -155,42 +161,14 @@ package final class SignatureVerifier: Sendable {
         return VerifiedSignature(identity: .anonymous, payloadHash: hash, chunkSigning: nil)
     }
 
-    /// As `verify` for the most frequent form: without a query, and signed as an earlier request over the path as sent.
-    ///
-    /// - Returns: `nil` when in doubt.
-    private func verifyAtOnce(
-        method: HTTPMethod, target: S3Target, headers: HTTPHeaders, nowMilliseconds: UInt64
-    ) -> VerifiedSignature? {
-        guard target.query.items.isEmpty, let fields = RequestFields(headers),
-            let payloadHash = try? PayloadHash(fields.contentHash),
-            let profile = profile(
-                method: method.rawValue, path: target.rawPath, fields: fields, nowMilliseconds: nowMilliseconds)
-        else { return nil }
-        return VerifiedSignature(
-            identity: profile.identity, payloadHash: payloadHash,
-            chunkSigning: payloadHash.signsChunks
-                ? ChunkSigningContext(
-                    key: profile.key, scope: profile.scope, timestamp: fields.amazonDate,
-                    seedSignature: Array(fields.authorization.utf8.suffix(SigningProfile.signatureDigitCount))) : nil)
-    }
-
-    /// The profile by which the request is signed, now.
-    private func profile(
-        method: String, path: [UInt8], fields: RequestFields, nowMilliseconds: UInt64
-    ) -> SigningProfile? {
-        guard let profile = profiles.profile(for: fields.authorization),
-            let timestamp = S3Timestamp(basicISO8601: fields.amazonDate),
-            abs(timestamp.seconds - S3Timestamp(milliseconds: nowMilliseconds).seconds) <= limits.clockSkewSecondsMax,
-            credentials.isCurrent(profile.identity, nowMilliseconds: nowMilliseconds),
-            profile.signs(method: method, path: path, fields: fields)
-        else { return nil }
-        return profile
-    }
-
     private func checkScope(
-        _ presented: PresentedSignature, isForAnyRegion: Bool, services: [String]
+        _ presented: PresentedSignature, isForAnyRegion: Bool, isForS3: Bool
     ) throws(S3Error) {
-        let day = presented.timestampText.prefix(8)
+        let service = presented.scope.service
+        let isServiceRight = isForS3 ? service == "s3" : service == "iam" || service == "sts"
+        // A scope's date has 8 digits, and a timestamp 16 bytes.
+        let isDayRight = unsafe presented.timestampText.utf8.span.bytes.starts(with: presented.scope.date.utf8.span)
+        var day: Substring { presented.timestampText.prefix(8) }
         let isRegionRight = isForAnyRegion || presented.scope.region == region
         switch presented.place {
         case .header:
@@ -198,11 +176,11 @@ package final class SignatureVerifier: Sendable {
                 throw .authorizationHeaderMalformed(
                     "the region '\(presented.scope.region)' is wrong; expecting '\(region)'", region: region)
             }
-            guard services.contains(presented.scope.service) else {
+            guard isServiceRight else {
                 throw .authorizationHeaderMalformed(
                     "incorrect service \"\(presented.scope.service)\"; this endpoint belongs to \"s3\"")
             }
-            guard presented.scope.date == day else {
+            guard isDayRight else {
                 throw .authorizationHeaderMalformed(
                     "invalid credential date \"\(presented.scope.date)\"; it is not the day of X-Amz-Date: \"\(day)\"")
             }
@@ -212,11 +190,11 @@ package final class SignatureVerifier: Sendable {
                 throw .authorizationQueryParameters(
                     start + "the region '\(presented.scope.region)' is wrong; expecting '\(region)'", region: region)
             }
-            guard services.contains(presented.scope.service) else {
+            guard isServiceRight else {
                 throw .authorizationQueryParameters(
                     start + "incorrect service \"\(presented.scope.service)\". This endpoint belongs to \"s3\".")
             }
-            guard presented.scope.date == day else {
+            guard isDayRight else {
                 throw .authorizationQueryParameters(
                     start + "Invalid credential date \"\(presented.scope.date)\". "
                         + "This date is not the same as X-Amz-Date: \"\(day)\".")
@@ -256,10 +234,8 @@ package final class SignatureVerifier: Sendable {
     /// `host` and every header that changes what the request means must be signed, so that neither a machine between
     /// client and server nor the holder of a presigned URL can add or change one.
     private func checkNothingIsUnsigned(_ headers: SignedHeaders) throws(S3Error) {
-        let host = headers.names.contains("host") ? [] : ["host"]
-        guard host.isEmpty, headers.unsigned.isEmpty else {
-            throw .headersNotSigned(host + headers.unsigned)
-        }
+        if headers.names.hasHost, headers.unsigned.isEmpty { return }
+        throw .headersNotSigned((headers.names.hasHost ? [] : ["host"]) + headers.unsigned)
     }
 
     private func checkSignature(
@@ -273,8 +249,9 @@ package final class SignatureVerifier: Sendable {
                 canonicalRequest: canonical.bytes, timestamp: presented.timestampText, scope: presented.scope)
             return (key.isValid(signature: presented.signature.utf8.span, for: stringToSign), canonical.bytes, stringToSign)
         }
-        let first = attempt(.encoded(target.path))
-        if first.isValid || attempt(.asSent(target.rawPath)).isValid { return }
-        throw .signatureMismatch(presented, stringToSign: first.stringToSign, canonicalRequest: first.canonical)
+        if attempt(.asSent(target.rawPath)).isValid { return }
+        let encoded = attempt(.encoded(target.path))
+        if encoded.isValid { return }
+        throw .signatureMismatch(presented, stringToSign: encoded.stringToSign, canonicalRequest: encoded.canonical)
     }
 }

@@ -1,33 +1,83 @@
+import Metadata
 package import NIOHTTP1
+
+/// The names of the headers that a signature covers.
+package final class SignedHeaderNames: Sendable {
+    /// As the signature has them: `host;x-amz-date`.
+    let text: [UInt8]
+    /// Of each name in `text`.
+    let ranges: [Range<Int>]
+    let hasHost: Bool
+    /// Places in `ranges`: shorter names first, and those of one length by their bytes. Clients choose names and headers, so that a
+    /// search must not take them one by one.
+    private let sorted: [Int]
+
+    /// - Parameter names: in lower case, each once.
+    package init(_ names: [String]) {
+        text = Array(names.joined(separator: ";").utf8)
+        var start = 0
+        ranges = names.map { name in
+            defer { start += name.utf8.count + 1 }
+            return start..<start + name.utf8.count
+        }
+        hasHost = names.contains("host")
+        sorted = names.indices.sorted { left, right in
+            let (left, right) = (names[left].utf8, names[right].utf8)
+            return left.count == right.count ? left.lexicographicallyPrecedes(right) : left.count < right.count
+        }
+    }
+
+    /// Where a header's name is among them, whatever its case.
+    func place(of name: Span<UInt8>) -> Int? {
+        let text = text
+        var (low, high) = (0, sorted.count)
+        while low < high {
+            let middle = (low + high) / 2
+            let other = text.span.extracting(ranges[sorted[middle]])
+            var order = other.count - name.count
+            var position = 0
+            while order == 0, position < name.count {
+                order = Int(other[position]) - Int(ASCIICase.lower(name[position]))
+                position += 1
+            }
+            if order == 0 { return sorted[middle] }
+            if order < 0 { low = middle + 1 } else { high = middle }
+        }
+        return nil
+    }
+}
 
 /// The headers that a signature covers, found in one walk over those of the request.
 package struct SignedHeaders: Sendable {
-    /// As the signature names them, in its order.
-    package let names: [String]
-    /// For each name its value in canonical form: trimmed, runs of spaces as one, repeated headers joined by commas. Empty where
-    /// the header is missing.
-    package private(set) var values: [String]
+    let names: SignedHeaderNames
+    /// For each name its value in canonical form: trimmed, runs of spaces as one, repeated headers joined by commas. Nil where
+    /// the header is missing, which is signed like an empty one.
+    private(set) var values: [String?]
     /// Headers that must be signed as they are, and are not: they are not named, or stand there in a form that another request with the
     /// same signature can have, so that operations might read another value than the signer wrote.
     package private(set) var unsigned: [String] = []
 
-    package init(names: [String], in headers: HTTPHeaders) {
+    /// - Parameter names: in lower case, each once.
+    package init(names: [String], in headers: HTTPHeaders) { self.init(names: SignedHeaderNames(names), in: headers) }
+
+    init(names: SignedHeaderNames, in headers: HTTPHeaders) {
         self.names = names
-        values = Array(repeating: "", count: names.count)
-        let positions = Dictionary(zip(names, names.indices), uniquingKeysWith: { first, _ in first })
-        var found = Array(repeating: false, count: names.count)
+        values = []
+        values.reserveCapacity(names.ranges.count)
+        for _ in names.ranges { values.append(nil) }
         for (name, value) in headers {
-            let name = name.lowercased()
-            if let position = positions[name] {
-                if Self.mustCover(name), found[position] || !(Self.isCanonical(value) || Self.isText(name)) {
-                    unsigned.append(name)
-                }
-                if found[position] { values[position] += "," }
-                values[position] += Self.trimmed(value)
-                found[position] = true
-            } else if Self.mustCover(name) {
-                unsigned.append(name)
+            guard let place = names.place(of: name.utf8.span) else {
+                if Self.mustCover(name) { unsigned.append(name.lowercased()) }
+                continue
             }
+            let isCanonical = Self.isCanonical(value)
+            guard case .some = values[place] else {
+                if !isCanonical, Self.mustCover(name), !Self.isText(name) { unsigned.append(name.lowercased()) }
+                values[place] = isCanonical ? value : Self.trimmed(value)
+                continue
+            }
+            if Self.mustCover(name) { unsigned.append(name.lowercased()) }
+            values[place]? += "," + Self.trimmed(value)
         }
     }
 
@@ -39,10 +89,9 @@ package struct SignedHeaders: Sendable {
     static let userMetadataPrefix = "x-amz-meta-"
 
     /// The value is a person's text, in which blanks mean nothing to the service.
-    private static func isText(_ name: String) -> Bool { name.hasPrefix(userMetadataPrefix) }
+    private static func isText(_ name: String) -> Bool { ASCIICase.hasPrefix(name, userMetadataPrefix) }
 
     private static func trimmed(_ value: String) -> String {
-        if isCanonical(value) { return value }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(value.utf8.count)
         var pendingSpace = false
@@ -59,8 +108,12 @@ package struct SignedHeaders: Sendable {
     }
 
     /// Most values are.
-    static func isCanonical(_ value: String) -> Bool {
+    private static func isCanonical(_ value: String) -> Bool {
         let value = value.utf8.span
+        // Without an early exit the loop is vectorized.
+        var least = UInt8.max
+        for position in value.indices { least = min(least, value[position]) }
+        if least > UInt8(ascii: " ") { return true }
         // As if a space stood before the first byte: there must be none at the start either.
         var previous = UInt8(ascii: " ")
         for position in value.indices {
@@ -77,22 +130,39 @@ package enum ASCIICase {
     @inline(__always)
     package static func equal(_ left: String, _ right: String) -> Bool {
         // Most pairs differ in length, which a string knows.
-        left.utf8.count == right.utf8.count && equalLetters(left, right)
+        left.utf8.count == right.utf8.count && starts(left, with: right)
     }
 
-    private static func equalLetters(_ left: String, _ right: String) -> Bool {
-        let (left, right) = (left.utf8.span, right.utf8.span)
-        for position in left.indices where left[position] != right[position] && lower(left[position]) != lower(right[position])
-        { return false }
-        return true
-    }
-
-    /// - Parameter prefix: in lower case.
-    package static func hasPrefix(_ text: String, _ prefix: String) -> Bool {
+    /// Whether `text` begins with the other one. - Precondition: it is no shorter.
+    private static func starts(_ text: String, with prefix: String) -> Bool {
         let (text, prefix) = (text.utf8.span, prefix.utf8.span)
-        guard text.count >= prefix.count else { return false }
-        for position in prefix.indices where lower(text[position]) != prefix[position] { return false }
+        guard prefix.count >= 8 else {
+            for position in prefix.indices where lower(text[position]) != lower(prefix[position]) { return false }
+            return true
+        }
+        // Eight at a time; the last word overlaps the one before it.
+        var next = 0
+        while next < prefix.count {
+            let start = min(next, prefix.count - 8)
+            let (left, right) = unsafe (text.bytes.littleEndianUInt64(at: start), prefix.bytes.littleEndianUInt64(at: start))
+            guard left == right || lower(left) == lower(right) else { return false }
+            next += 8
+        }
         return true
+    }
+
+    /// Each of eight bytes.
+    @inline(__always)
+    private static func lower(_ word: UInt64) -> UInt64 {
+        // Added to 7 bits, 0x3F carries into the eighth from "A" on, and 0x25 behind "Z".
+        let low = word & 0x7F7F_7F7F_7F7F_7F7F
+        let capitals = (low &+ 0x3F3F_3F3F_3F3F_3F3F) & ~(low &+ 0x2525_2525_2525_2525) & ~word & 0x8080_8080_8080_8080
+        return word | capitals >> 2
+    }
+
+    @inline(__always)
+    package static func hasPrefix(_ text: String, _ prefix: String) -> Bool {
+        text.utf8.count >= prefix.utf8.count && starts(text, with: prefix)
     }
 
     @inline(__always)

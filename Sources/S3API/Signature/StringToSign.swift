@@ -1,4 +1,6 @@
 package import Crypto
+import HTTPServer
+import Metadata
 
 /// The strings that Signature Version 4 signs.
 package enum StringToSign {
@@ -7,8 +9,10 @@ package enum StringToSign {
     package static let emptyHashBytes = Hexadecimal.decode(emptyHash.utf8.span) ?? []
 
     package static func request(canonicalRequest: [UInt8], timestamp: String, scope: SigningScope) -> [UInt8] {
+        var hash = SHA256()
+        unsafe canonicalRequest.withUnsafeBytes { unsafe hash.update(bufferPointer: $0) }
         var text = head("AWS4-HMAC-SHA256", timestamp: timestamp, scope: scope)
-        Hexadecimal.append(SHA256.hash(data: canonicalRequest), to: &text)
+        text.append(addingCapacity: emptyHash.utf8.count) { $0.append(hexadecimal: hash.finalize()) }
         return text
     }
 
@@ -40,18 +44,20 @@ package enum StringToSign {
         return text
     }
 
-    private static func head(_ algorithm: String, timestamp: String, scope: SigningScope) -> [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity(320)
-        text.append(contentsOf: algorithm.utf8)
-        text.append(UInt8(ascii: "\n"))
-        text.append(contentsOf: timestamp.utf8)
-        text.append(UInt8(ascii: "\n"))
-        for field in [scope.date, scope.region, scope.service] {
-            text.append(contentsOf: field.utf8)
-            text.append(UInt8(ascii: "/"))
+    /// With room for what follows it.
+    private static func head(_ algorithm: StaticString, timestamp: String, scope: borrowing SigningScope) -> [UInt8] {
+        let fieldsByteCount = timestamp.utf8.count + scope.date.utf8.count + scope.region.utf8.count + scope.service.utf8.count
+        return [UInt8](byteCountMax: 256 + fieldsByteCount) { text in
+            text.append(algorithm)
+            text.append("\n")
+            text.append(copying: timestamp)
+            text.append("\n")
+            text.append(copying: scope.date)
+            text.append("/")
+            text.append(copying: scope.region)
+            text.append("/")
+            text.append(copying: scope.service)
+            text.append("/aws4_request\n")
         }
-        text.append(contentsOf: "aws4_request\n".utf8)
-        return text
     }
 }

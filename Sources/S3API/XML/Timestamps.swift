@@ -80,7 +80,7 @@ package enum HTTPDate {
         text.append(twoDigits: time.year / 100)
         text.append(twoDigits: time.year)
         text.append(" ")
-        text.append(time.hour, time.minute, time.second, separator: ":")
+        text.appendLittleEndian(UInt64(digitsOf: time.hour, time.minute, time.second, separator: ":"))
         text.append(" GMT")
     }
 
@@ -132,14 +132,15 @@ package enum ISODate {
     /// Writes the 24 bytes of the text form.
     static func write(milliseconds: UInt64, to text: inout OutputSpan<UInt8>) {
         let time = CivilTime(milliseconds: milliseconds)
-        text.append(twoDigits: time.year / 100)
-        text.append(time.year % 100, time.month, time.day, separator: "-")
-        text.append(UInt8(ascii: "T"))
-        text.append(time.hour, time.minute, time.second, separator: ":")
-        text.append(UInt8(ascii: "."))
-        text.append(UInt8(ascii: "0") + UInt8(time.millisecond / 100))
-        text.append(twoDigits: time.millisecond)
-        text.append(UInt8(ascii: "Z"))
+        let date = UInt64(digitsOf: time.year % 100, time.month, time.day, separator: "-")
+        let clock = UInt64(digitsOf: time.hour, time.minute, time.second, separator: ":")
+        let rest = UInt64(digitsOf: time.year / 100, time.millisecond / 100, time.millisecond % 100, separator: " ")
+        let fraction = rest >> 32 & 0xFF | (rest >> 48) << 8
+        // In three words: `2026-11-`, `24T05:44`, `:10.000Z`.
+        text.appendLittleEndian(rest & 0xFFFF | date << 16)
+        text.appendLittleEndian(date >> 48 | UInt64(UInt8(ascii: "T")) << 16 | clock << 24)
+        text.appendLittleEndian(
+            clock >> 40 | UInt64(UInt8(ascii: ".")) << 24 | fraction << 32 | UInt64(UInt8(ascii: "Z")) << 56)
     }
 
     /// Reads `YYYY-MM-DDThh:mm:ss[.fraction](Z|±hh:mm)`; `nil` for anything else.
@@ -191,14 +192,14 @@ package enum ISODate {
     }
 }
 
-extension OutputSpan<UInt8> {
-    /// Three numbers from 0 to 99 with two digits each, as in `08:49:37`: all at once, each in three bytes of a word.
+extension UInt64 {
+    /// The text of three numbers from 0 to 99 with two digits each, as in `08:49:37`, its first byte the lowest. All are computed at once.
     @inline(__always)
-    fileprivate mutating func append(_ first: Int, _ second: Int, _ third: Int, separator: Unicode.Scalar) {
-        let numbers = UInt64(first | second << 24 | third << 48)
+    fileprivate init(digitsOf first: Int, _ second: Int, _ third: Int, separator: Unicode.Scalar) {
+        let numbers = UInt64(truncatingIfNeeded: first | second << 24 | third << 48)
         // Below 100, n × 103 / 1024 is n / 10.
-        let tens = (numbers * 103) >> 10 & 0x000F_0000_0F00_000F
+        let tens = (numbers &* 103) >> 10 & 0x000F_0000_0F00_000F
         let separators = UInt64(UInt8(ascii: separator)) * 0x0000_0100_0001_0000
-        appendLittleEndian(tens | (numbers - tens * 10) << 8 | 0x3030_0030_3000_3030 | separators)
+        self = tens | (numbers &- tens &* 10) << 8 | 0x3030_0030_3000_3030 | separators
     }
 }

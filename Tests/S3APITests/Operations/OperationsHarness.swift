@@ -54,9 +54,11 @@ struct OperationsHarness {
     ) async throws -> Reply {
         let parsed = try S3Target(parsing: target)
         let operation = try S3Router.route(method: method, target: parsed, headers: headers)
+        // As `AdmittedRequest` leaves them.
+        let rest = HTTPHeaders(headers.filter { !["host", "content-length"].contains($0.name.lowercased()) }.map { ($0, $1) })
         var request = S3Request(
             operation: operation, method: method, bucket: parsed.bucket, key: parsed.key, query: parsed.query,
-            headers: headers, identity: identity, body: body, requestID: "0123456789ABCDEF",
+            host: headers.first(name: "host"), headers: rest, identity: identity, body: body, requestID: "0123456789ABCDEF",
             nowMilliseconds: 1_790_000_000_000, eventLoop: MultiThreadedEventLoopGroup.singleton.any())
         // As the service does it. Without documents the caller must own the bucket, which the engine finds out.
         let isDocumented = engine.state.withLock { $0.buckets[parsed.bucket]?.info.documents != nil }

@@ -1,8 +1,9 @@
 import NIOHTTP1
 import S3API
+import Synchronization
 import Testing
 
-/// Who has seen a client before takes a short way. It must say what the long one says.
+/// A verifier that has seen a client before does not parse its header again. That must change no answer.
 @Suite("A verifier that knows a client judges its requests like one that does not")
 struct KnownSignatureTests {
     private static let target = "/bucket/folder/key%20one"
@@ -86,6 +87,45 @@ struct KnownSignatureTests {
         headers.add(name: name, value: value)
         (known, unknown) = try judgements(.PUT, Self.target, headers)
         #expect(known == unknown)
+    }
+
+    @Test(
+        "What stands in the place of the signature is read as a parser reads it",
+        arguments: [",", " ", ", Credential=x", ",a=b", "G", "é"])
+    func tail(_ end: String) throws {
+        var headers = try TestSigner().sign(.PUT, Self.target, headers: Self.fields)
+        let value = try #require(headers.first(name: "authorization"))
+        headers.replaceOrAdd(name: "authorization", value: value.dropLast(end.utf8.count) + end)
+        let (known, unknown) = try judgements(.PUT, Self.target, headers)
+        #expect(known == unknown && known.error != nil)
+    }
+
+    /// One access key, which needs the token "valid".
+    private final class Session: RecordedCredentials {
+        let secretKey = Mutex(TestSigner.secretKey)
+
+        func credential(accessKey: String, token: String?, nowMilliseconds: UInt64) -> S3Credential? {
+            guard token == "valid" else { return nil }
+            return S3Credential(accessKey: accessKey, secretKey: secretKey.withLock { $0 }, owner: TestSigner.owner)
+        }
+    }
+
+    @Test("Token and secret are those of now, not those of the earlier request")
+    func credentials() throws {
+        let session = Session()
+        var store = S3CredentialStore([])
+        store.recorded = session
+        let verifier = SignatureVerifier(region: "us-east-1", credentials: store)
+        func error(secretKey: String = TestSigner.secretKey, token: String = "valid") throws -> String? {
+            let headers = try TestSigner(secretKey: secretKey).sign(.GET, Self.target, headers: ["x-amz-security-token": token])
+            return judge(verifier, .GET, Self.target, headers).error
+        }
+        #expect(try error() == nil)
+        #expect(try error(token: "other") == "InvalidToken")
+        session.secretKey.withLock { $0 = "new" }
+        #expect(try error() == "SignatureDoesNotMatch")
+        #expect(try error(secretKey: "new") == nil)
+        #expect(try error() == "SignatureDoesNotMatch")
     }
 
     @Test("Method, path and time are covered")

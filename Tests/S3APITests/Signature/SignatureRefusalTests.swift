@@ -259,7 +259,7 @@ struct SignatureRefusalTests {
             value: "AWS4-HMAC-SHA256 Credential=\(signer.accessKey)/\(signer.scope.text),SignedHeaders=\(names),"
                 + "Signature=\(signature)")
         let verifier = TestSigner.verifier()
-        // The second time a client that is known takes the short way.
+        // The second time the client's header is known.
         for _ in 0..<2 {
             let error = errorThrown { () throws(S3Error) in
                 try verifier.verify(

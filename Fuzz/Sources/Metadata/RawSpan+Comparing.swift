@@ -1,0 +1,1 @@
+../../../Sources/Metadata/Reading/RawSpan+Comparing.swift
