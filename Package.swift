@@ -490,6 +490,14 @@ for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains
     ]
 }
 
+// The functions that requests run lie side by side (docs/decisions/0019-speed.md). lld comes with the toolchain.
+for target in package.targets where target.name == "rustfs-metadata" {
+    let list = "\(Context.packageDirectory)/Sources/rustfs-metadata/hot-functions.txt"
+    target.exclude = ["hot-functions.txt"]
+    target.linkerSettings?.append(
+        .unsafeFlags(["-use-ld=lld", "-Xlinker", "--symbol-ordering-file=\(list)", "-Xlinker", "--no-warn-symbol-ordering"]))
+}
+
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
 where target.type != .system && !["CChecksum", "CConsolePages", "CRocksDBLogger"].contains(target.name) {

@@ -151,6 +151,8 @@ class Rates:
         add("PUT by 64 clients: puts/s, of etcd's", self.ratio(puts[64], rate), "ratio", 2.5, at_least=True)
         add("PUT by 1000 clients: puts/s, of etcd's", self.ratio(puts[1000], rate), "ratio", 1.5, at_least=True)
         add("Linearizable GET by 64 clients: gets/s, of etcd's", self.ratio(read, rate), "ratio", 2, at_least=True)
+        members = 3
+        add("PUT by 64 clients: CPU of all members", members * self.median("cluster", puts[64], "cpu_us"), "µs/request", 130)
         for what in (*puts.values(), read):
             for side in ("cluster", "etcd"):
                 add(f"{what}: {side}", self.median(side, what, rate), "requests/s")

@@ -22,42 +22,48 @@ from figures import BINARIES, load, say  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
 TABLE = pathlib.Path(__file__).with_name("instructions.txt")
+HOT_FUNCTIONS = ROOT / "Sources" / "rustfs-metadata" / "hot-functions.txt"
 BUCKET = "bench"
 KEYS = 1500
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
 TICK = "4Raft0A4CoreV4tick"
 # ReplicatedStateMachine.apply(_:in:) and RocksDBStore.commit: what every node does for a write.
 APPLYING = re.compile(r"\$s(11ReplicaCore22ReplicatedStateMachineV5apply_2in|13KeyValueStore12RocksDBStoreC6commit_10durability).*F$")
+# RocksDB's insertion into a memtable is not counted: it costs more the higher chance has made the skip list.
+BY_CHANCE = re.compile(r"_ZN7rocksdb14InlineSkipList.*6InsertILb")
 # What a count may differ from the table's.
-TOLERANCE = 0.05
+TOLERANCE = 0.03
 ROUNDS = 3
+# Of the functions that a request runs, the share that the linker's list may lack.
+UNLISTED_MAX = 0.1
 
 
-class CountedNode:
-    """A cluster of one node under callgrind, which counts only while it is told to."""
+class CountedCluster:
+    """A cluster under callgrind, which counts only while it is told to."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, nodes=1):
         self.directory = pathlib.Path(directory) / "instructions"
         # Under callgrind the node is so slow that it would lose its leadership with the usual times.
         raft = {"election_timeout_ms": 10_000, "heartbeat_interval_ms": 1000}
-        self.cluster = Cluster(self.directory / "node", count=1, raft=raft)
+        self.cluster = Cluster(self.directory / "node", count=nodes, raft=raft)
         self.cluster.binary = self.directory / "counted"
 
     def __enter__(self):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
         # Valgrind cannot read Swift's debug information.
-        server = self.directory / "server"
+        server = self.server = self.directory / "server"
         subprocess.run(["strip", "--strip-debug", "-o", server, BINARIES / "rustfs-metadata"], check=True)
         # Hashes with a seed of each process, and addresses that change, would make tables of other lengths.
         self.cluster.binary.write_text(
             "#!/bin/bash\nexport SWIFT_DETERMINISTIC_HASHING=1\n"
-            "exec setarch --addr-no-randomize valgrind --quiet --tool=callgrind --instr-atstart=no --dump-line=no "
-            f'--callgrind-out-file="{self.directory}/count" "{server}" "$@"\n'
+            "exec setarch --addr-no-randomize valgrind --quiet --tool=callgrind --instr-atstart=no --dump-line=no --demangle=no "
+            f'--callgrind-out-file="{self.directory}/count-%p" "{server}" "$@"\n'
         )
         self.cluster.binary.chmod(0o755)
         self.cluster.__enter__()
-        self.port = self.cluster.s3_ports[0]
+        self.ports = self.cluster.s3_ports
+        self.port = self.ports[0]
         self.client = S3Client(("127.0.0.1", self.port))
         self.client.create_bucket(BUCKET)
         load("put", self.port, keys=KEYS, size=256, seconds=600)
@@ -69,16 +75,22 @@ class CountedNode:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def control(self, *arguments):
-        command = ["callgrind_control", *arguments, str(self.cluster.pids[0])]
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        for pid in self.cluster.pids:
+            command = ["callgrind_control", *arguments, str(pid)]
+            subprocess.run(command, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
-    def count(self, run, within):
+    def symbols(self):
+        """Those of the program itself."""
+        lines = subprocess.run(["nm", "--defined-only", self.server], check=True, stdout=subprocess.PIPE, text=True).stdout
+        return {line.split()[-1] for line in lines.splitlines()}
+
+    def count(self, run, within=None):
         """What `run()` returns, the instructions meanwhile by function, and how many ticks passed."""
         self.control("--instr=on")
         result = run()
         self.control("--instr=off")
         self.control("--dump")
-        dumps = [path for path in self.directory.glob("count.*") if path.suffix[1:].isdigit()]
+        dumps = [path for path in self.directory.glob("count-*.*") if path.suffix[1:].isdigit()]
         functions, ticks = collections.Counter(), 0
         for path in dumps:
             ticks += read_dump(path, functions, within)
@@ -116,6 +128,8 @@ def read_dump(path, costs, within):
                 # After `calls` the line says what the callee took.
                 if calls and TICK in callee:
                     ticks += calls
+                elif calls and BY_CHANCE.match(callee):
+                    costs["left out"] -= int(line.split()[1])
                 elif not calls and not within:
                     costs[function] += int(line.split()[1])
                 elif calls and within and within.match(callee) and not within.match(function):
@@ -127,10 +141,10 @@ def read_dump(path, costs, within):
 def demangled(names):
     """Names of functions as the source has them."""
     names = [re.sub(r"'\d+$", "", name) for name in names]
-    output = subprocess.run(
-        ["swift-demangle", "--simplified", "--compact"], input="\n".join(names), check=True, stdout=subprocess.PIPE, text=True
-    ).stdout
-    return output.splitlines()
+    text = "\n".join(names)
+    for command in (["swift-demangle", "--simplified", "--compact"], ["c++filt"]):
+        text = subprocess.run(command, input=text, check=True, stdout=subprocess.PIPE, text=True).stdout
+    return text.splitlines()
 
 
 def paths(node):
@@ -166,8 +180,8 @@ def main():
     parser.add_argument("--save", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
     options = parser.parse_args()
-    table, is_as_before = read_table(), True
-    with CountedNode(options.directory) as node:
+    table, is_as_before, hot = read_table(), True, set()
+    with CountedCluster(options.directory) as node:
         for name, run in paths(node).items():
             if options.only and name not in options.only:
                 continue
@@ -179,6 +193,8 @@ def main():
             top = sorted(cost.items(), key=lambda item: -item[1])[: options.functions]
             for (_, own), function in zip(top, demangled([function for function, _ in top])):
                 print(f"  {own:>9.0f} {function[:150]}")
+            if name in ("get", "put"):
+                hot |= {function for function, own in cost.items() if own >= 1} & node.symbols()
             if abs(ratio - 1) > TOLERANCE:
                 is_as_before = False
             if options.save:
@@ -186,7 +202,13 @@ def main():
     if options.save:
         TABLE.write_text("".join(f"{name} {count}\n" for name, count in table.items()))
     elif not is_as_before:
-        say("A count differs by more than 5 %. If that is meant: script/bench instructions --save")
+        say("A count differs by more than 3 %. If that is meant: script/bench instructions --save")
+        sys.exit(1)
+    unlisted = hot - set(HOT_FUNCTIONS.read_text().split())
+    if hot:
+        print(f"{HOT_FUNCTIONS.name} lacks {len(unlisted)} of the {len(hot)} functions that GET and PUT run")
+    if len(unlisted) > UNLISTED_MAX * len(hot):
+        say("That is more than a tenth: script/bench hot-functions")
         sys.exit(1)
 
 
