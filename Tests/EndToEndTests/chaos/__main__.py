@@ -5,12 +5,14 @@ import collections
 import heapq
 import itertools
 import pathlib
+import random
 import shutil
 import sys
 import tempfile
 import threading
 import time
 import traceback
+import types
 
 from support.cluster import Cluster
 from support.disk import SmallDisk
@@ -150,11 +152,26 @@ class Run:
         self.body_load.stop()
         self.note("the clients have stopped")
 
+    def has_repaired_rot(self):
+        figures = next(watcher.bodies for watcher in self.watchers if watcher.node is self.faults.rotting)
+        return figures["damaged_blocks"] and figures["repaired_blocks"] and figures["repaired"]
+
+    def rot_at_rest(self):
+        """The clients may have replaced each damaged body before anybody read it. Now none is replaced, and each is read."""
+        self.faults.rot(types.SimpleNamespace(generator=random.Random(self.options.seed)))
+        checks.check_bodies(self.cluster, self.members, self.history, self.body_load)
+        # The watcher looks from time to time. What it does not come to see, `check_body_evidence` reports.
+        deadline = time.monotonic() + 10
+        while not self.has_repaired_rot() and time.monotonic() < deadline:
+            time.sleep(0.1)
+
     def check(self, kinds):
         self.index, self.digest, verdict, problems = checks.check_everything(
             self.cluster, self.members, self.history, self.load)
         if self.options.body_clients:
             self.body_verdict = checks.check_bodies(self.cluster, self.members, self.history, self.body_load)
+            if self.faults.counts["rot"] and not self.has_repaired_rot():
+                self.rot_at_rest()
             problems += [text for text in self.history.violations if text not in problems]
         self.look_for_dead()
         for watcher in self.watchers:
@@ -201,7 +218,7 @@ class Run:
                 self.problem(f"no {call} of a large body succeeded")
         figures = {watcher.node: watcher.bodies for watcher in self.watchers}
         rotten = figures[self.faults.rotting]
-        if self.faults.counts["rot"] and not (rotten["damaged_blocks"] and rotten["repaired_blocks"] and rotten["repaired"]):
+        if self.faults.counts["rot"] and not self.has_repaired_rot():
             self.problem(f"nobody noticed that bodies rot on node {self.faults.rotting.number}: {dict(rotten)}")
         if self.faults.counts["kill"] and not any(
             found["repaired"] for node, found in figures.items() if node is not self.faults.rotting
