@@ -76,7 +76,7 @@ struct Check: ParsableCommand {
         var next = recovered.baseIndex.next
         while next <= recovered.lastIndex {
             for entry in try log.entries(from: next, through: recovered.lastIndex, byteCountMax: 1 << 20) {
-                guard entry.index == next, entry.term >= term, entry.payload == payload(entry.index) else {
+                guard entry.index == next, entry.term >= term, entry.payload == Payload(payload(entry.index)) else {
                     throw ValidationError("entry \(next) is not what was written")
                 }
                 term = entry.term

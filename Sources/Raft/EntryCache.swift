@@ -36,11 +36,17 @@ package struct EntryCache: Sendable {
 
     /// Drops the entries from `index` on.
     package mutating func truncate(from index: LogIndex) {
+        let dropped = self[index]?.payload
         while start < storage.count, let last = storage.last, last.index >= index {
             byteCount -= cost(last)
             storage.removeLast()
         }
         lastIndex = min(lastIndex, index.previous)
+        guard let dropped else { return }
+        for place in (start..<storage.count).reversed() {
+            guard storage[place].payload.sharesMemory(with: dropped) else { break }
+            storage[place].payload.unshare()
+        }
     }
 
     /// The log goes on behind `index`, whatever came before.

@@ -36,7 +36,10 @@ extension RaftCore {
             new = new.drop { log.term(at: $0.index) == $0.term }
             if let conflict = new.first, conflict.index <= log.lastIndex { replace(from: conflict.index) }
         }
-        for entry in new { log.append(entry) }
+        for var entry in new {
+            if new.count < entries.count { entry.payload.unshare() }
+            log.append(entry)
+        }
     }
 
     private mutating func replace(from index: LogIndex) {

@@ -29,7 +29,7 @@ extension RaftCore {
     ///
     /// - Returns: the place of the first, and the term of all. An entry that is later found there with another term says that the
     ///   proposal was lost.
-    package mutating func propose(_ payloads: [[UInt8]]) throws(ProposalRefusal) -> (first: LogIndex, term: Term) {
+    package mutating func propose(_ payloads: [Payload]) throws(ProposalRefusal) -> (first: LogIndex, term: Term) {
         try checkProposal(
             payloads.reduce(0) { $0 + $1.count }, count: payloads.count, largest: payloads.reduce(0) { max($0, $1.count) })
         let first = log.lastIndex.next
@@ -40,7 +40,7 @@ extension RaftCore {
     /// As above for one command.
     package mutating func propose(_ payload: [UInt8]) throws(ProposalRefusal) -> (index: LogIndex, term: Term) {
         try checkProposal(payload.count, count: 1, largest: payload.count)
-        appendOwnEntry(.normal, payload)
+        appendOwnEntry(.normal, Payload(payload))
         return (log.lastIndex, term)
     }
 
@@ -72,8 +72,8 @@ extension RaftCore {
         }
     }
 
-    mutating func appendOwnEntry(_ type: EntryType, _ payload: [UInt8]) {
-        let entry = Entry(index: log.lastIndex.next, term: term, type: type, payload: payload)
+    mutating func appendOwnEntry(_ type: EntryType, _ payload: Payload) {
+        let entry = Entry(index: log.lastIndex.next, term: term, type: type, sharing: payload)
         leadership.appended(byteCount: settings.byteCount(of: entry))
         log.append(entry)
     }

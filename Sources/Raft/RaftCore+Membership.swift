@@ -43,7 +43,7 @@ extension RaftCore {
 
     /// Appends a change that was checked. - Precondition: this node leads.
     package mutating func append(_ change: ConfigurationChange) {
-        appendOwnEntry(.configurationChange, change.encoded())
+        appendOwnEntry(.configurationChange, Payload(change.encoded()))
         leadership.pendingChangeIndex = log.lastIndex
         noteLeaving()
     }

@@ -70,9 +70,13 @@ package struct Entry: Hashable, Sendable {
     package var index: LogIndex
     package var term: Term
     package var type: EntryType
-    package var payload: [UInt8]
+    package var payload: Payload
 
     package init(index: LogIndex, term: Term, type: EntryType = .normal, payload: [UInt8]) {
+        self.init(index: index, term: term, type: type, sharing: Payload(payload))
+    }
+
+    package init(index: LogIndex, term: Term, type: EntryType, sharing payload: Payload) {
         self.index = index
         self.term = term
         self.type = type

@@ -30,13 +30,15 @@ package enum DecodingFault: Error, Hashable, Sendable, CustomStringConvertible {
 /// Reads front to back. Each length is checked against its bound and against what is left before memory is reserved for it.
 package struct BytesReader {
     private let bytes: [UInt8]
-    private(set) var offset: Int
+    private var offset: Int
     private let end: Int
 
-    package init(_ bytes: [UInt8]) {
-        self.bytes = bytes
-        offset = 0
-        end = bytes.count
+    package init(_ bytes: [UInt8]) { self.init(Payload(bytes)) }
+
+    init(_ payload: Payload) {
+        bytes = payload.storage
+        offset = payload.range.lowerBound
+        end = payload.range.upperBound
     }
 
     var remaining: Int { end - offset }
@@ -93,9 +95,15 @@ package struct BytesReader {
 
     /// A length in 32 bits, then as many bytes.
     mutating func readBlob(_ field: String, max: Int) throws(DecodingFault) -> [UInt8] {
+        Array(try readPayload(field, max: max).slice)
+    }
+
+    /// The same without a copy.
+    mutating func readPayload(_ field: String, max: Int) throws(DecodingFault) -> Payload {
         let count = Int(try readUInt32())
         guard count <= max else { throw .tooMany(field: field, count: count) }
-        return try readBytes(count)
+        let start = try skip(count)
+        return Payload(start..<start + count, of: bytes)
     }
 
     /// What is left.
@@ -240,7 +248,10 @@ extension [UInt8] {
     }
 
     /// A length in 32 bits, then the bytes.
-    mutating func appendBlob(_ bytes: [UInt8]) {
+    mutating func appendBlob(_ bytes: [UInt8]) { appendPayload(Payload(bytes)) }
+
+    mutating func appendPayload(_ payload: Payload) {
+        let bytes = payload.slice
         append(addingCapacity: 4 + bytes.count) { room in
             room.appendLittleEndian(UInt32(bytes.count))
             room.append(copying: bytes.span)

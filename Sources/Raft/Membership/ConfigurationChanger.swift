@@ -84,7 +84,7 @@ extension Configuration {
     /// The configuration after the entry of a change; nil if it cannot be made, which every node finds alike.
     package func changed(by entry: Entry) -> Configuration? {
         do {
-            return try ConfigurationChanger(restoring: self).changed(by: ConfigurationChange(decoding: entry.payload))
+            return try ConfigurationChanger(restoring: self).changed(by: ConfigurationChange(decoding: Array(entry.payload)))
         } catch { return nil }
     }
 

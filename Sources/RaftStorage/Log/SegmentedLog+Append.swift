@@ -78,7 +78,7 @@ extension SegmentedLog {
     }
 
     private func appendEntry(_ entry: Entry) {
-        unsafe entry.payload.withUnsafeBytes { bytes in
+        unsafe entry.payload.slice.withUnsafeBytes { bytes in
             unsafe appendRecord(
                 LogRecord(.entry, detail: entry.type.rawValue, index: entry.index, term: entry.term, payload: bytes))
         }

@@ -116,8 +116,8 @@ extension BytesReader {
         for offset in 0..<count {
             let term = try readTerm()
             let type: EntryType = try readCode("entry type")
-            let payload = try readBlob("entry", max: PeerMessage.Limits.payloadByteCountMax)
-            entries.append(Entry(index: previous.index + (offset + 1), term: term, type: type, payload: payload))
+            let payload = try readPayload("entry", max: PeerMessage.Limits.payloadByteCountMax)
+            entries.append(Entry(index: previous.index + (offset + 1), term: term, type: type, sharing: payload))
         }
         return AppendRequest(previousIndex: previous.index, previousTerm: previous.term, commit: commit, entries: entries)
     }
@@ -130,7 +130,7 @@ extension BytesReader {
         forward.commands.reserveCapacity(count)
         for _ in 0..<count {
             let level: WriteLevel = try readCode("write level")
-            let payload = try readBlob("command", max: PeerMessage.Limits.payloadByteCountMax)
+            let payload = try readPayload("command", max: PeerMessage.Limits.payloadByteCountMax)
             forward.commands.append(ForwardedCommand(level: level, payload: payload))
         }
         return forward

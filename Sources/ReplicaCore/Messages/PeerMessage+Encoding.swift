@@ -122,7 +122,7 @@ extension [UInt8] {
         for entry in request.entries {
             appendLittleEndian(entry.term.rawValue)
             append(entry.type.rawValue)
-            appendBlob(entry.payload)
+            appendPayload(entry.payload)
         }
     }
 
@@ -136,7 +136,7 @@ extension [UInt8] {
         appendLittleEndian(UInt32(forward.commands.count))
         for command in forward.commands {
             append(command.level.rawValue)
-            appendBlob(command.payload)
+            appendPayload(command.payload)
         }
     }
 

@@ -92,9 +92,9 @@ package struct Forward: Hashable, Sendable {
 package struct ForwardedCommand: Hashable, Sendable {
     package var level: WriteLevel
     /// An encoded `Command` of the sender's session.
-    package var payload: [UInt8]
+    package var payload: Payload
 
-    package init(level: WriteLevel, payload: [UInt8]) {
+    package init(level: WriteLevel, payload: Payload) {
         self.level = level
         self.payload = payload
     }

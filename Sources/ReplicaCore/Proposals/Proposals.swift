@@ -97,7 +97,7 @@ struct Proposals: Sendable {
                 sessionState = .opening(Attempt(term: place.term, sequence: 0, sentAt: local.now, index: place.index))
             } catch { isBlocked = true }
         } else {
-            sessionState = .opening(forward([ForwardedCommand(level: .majority, payload: payload)], [], &local))
+            sessionState = .opening(forward([ForwardedCommand(level: .majority, payload: Payload(payload))], [], &local))
         }
     }
 
@@ -115,7 +115,7 @@ struct Proposals: Sendable {
             guard let write = writes[sequenceNumber] else { preconditionFailure("a write without its data") }
             let operation = SessionOperation(
                 session: session, sequenceNumber: sequenceNumber, mark: mark, kind: write.kind, operation: write.operation[...])
-            commands.append(ForwardedCommand(level: write.level, payload: Command.operation(operation).encoded()))
+            commands.append(ForwardedCommand(level: write.level, payload: Payload(Command.operation(operation).encoded())))
         }
         if local.isLeader {
             append(commands, sequenceNumbers, &local)

@@ -90,7 +90,7 @@ extension Command {
     }
 
     /// What decodes encodes to the same bytes. The operation inside is not looked at.
-    package init(decoding bytes: [UInt8]) throws(DecodingFault) {
+    package init(decoding bytes: Payload) throws(DecodingFault) {
         var reader = BytesReader(bytes)
         try reader.readVersion(Self.layoutVersion)
         let code = try reader.readUInt8()

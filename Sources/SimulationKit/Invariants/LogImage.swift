@@ -52,7 +52,7 @@ struct LogImage {
     static func digest(_ entry: Entry, after previous: UInt64) -> UInt64 {
         var digest = mix(previous ^ entry.term.rawValue &* 0x9e37_79b9_7f4a_7c15)
         digest = mix(digest ^ UInt64(entry.type.rawValue) << 56 ^ UInt64(entry.payload.count))
-        unsafe entry.payload.withUnsafeBytes { bytes in
+        unsafe entry.payload.slice.withUnsafeBytes { bytes in
             var offset = 0
             while offset + 8 <= bytes.count {
                 digest = unsafe mix(digest ^ bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))

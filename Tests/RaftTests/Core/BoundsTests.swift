@@ -37,6 +37,28 @@ struct BoundsTests {
 
     // MARK: Entries
 
+    @Test("Entries that stay keep no memory of those that came with them and are dropped")
+    func sharedMemory() throws {
+        var lab = try Lab(voters: 3)
+        let (first, base) = (lab[2].lastIndex.next, lab[2].lastTerm)
+        /// One message with an entry of each term.
+        func append(_ terms: [UInt64], commit: LogIndex = .zero) throws {
+            let bytes = [UInt8](repeating: 7, count: 100 * terms.count)
+            let entries = terms.enumerated().map { place, term in
+                let payload = Payload(100 * place..<100 * place + 100, of: bytes)
+                return Entry(index: first + place, term: Term(term), type: .normal, sharing: payload)
+            }
+            let request = AppendRequest(previousIndex: first.previous, previousTerm: base, commit: commit, entries: entries)
+            try lab.act(2) {
+                try $0.step(Message(from: NodeID(1), to: NodeID(2), term: Term(terms.max() ?? 0), .append(request)))
+            }
+        }
+        try append([5, 5, 5])
+        try append([5, 5, 6, 6], commit: first + 3)
+        try lab.settle()
+        #expect(lab.applied(2).suffix(4).map(\.payload.storage.count) == [100, 100, 100, 100])
+    }
+
     @Test("Entries count although they are empty: uncommitted ones, and those of a message")
     func emptyProposals() throws {
         var lab = try Lab(voters: 3) {
@@ -50,7 +72,7 @@ struct BoundsTests {
         try lab.settle()
         #expect(lab[1].uncommittedByteCount == 0 && lab[2].lastIndex == lab[1].lastIndex)
 
-        _ = try lab.act(1) { try $0.propose([[UInt8]](repeating: [], count: 10)) }
+        _ = try lab.act(1) { try $0.propose([Payload](repeating: [], count: 10)) }
         let counts = lab.messages.compactMap { message -> Int? in
             if case .append(let request) = message.body { request.entries.count } else { nil }
         }

@@ -58,7 +58,7 @@ struct ApplyStepTests {
             operation: step[...])
         func next(_ place: Int) throws -> (step: ApplyStep?, entry: Entry) {
             var entries = Array(Self.entries(bench, [10, 10, 10]))
-            entries[place].payload = Command.operation(operation).encoded()
+            entries[place].payload = Payload(Command.operation(operation).encoded())
             return (try bench.machine.nextStep(of: entries[...], within: ApplyLimits()), entries[place])
         }
         for place in [0, 1] {

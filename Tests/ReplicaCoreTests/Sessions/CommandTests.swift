@@ -23,7 +23,8 @@ struct CommandTests {
     @Test("What is encoded decodes to the same", arguments: commands)
     func roundTrip(command: Command) throws {
         let bytes = command.encoded()
-        #expect(try Command(decoding: bytes) == command)
+        #expect(try Command(decoding: Payload(bytes)) == command)
+        #expect(try Command(decoding: Payload(2..<2 + bytes.count, of: [7, 7] + bytes + [7])) == command)
     }
 
     @Test("Each cut is refused, except within an operation, whose own decoder knows", arguments: commands)
@@ -31,17 +32,17 @@ struct CommandTests {
         let bytes = command.encoded()
         let whole = if case .operation = command { Command.operationHeaderByteCount } else { bytes.count }
         for count in 0..<whole {
-            #expect(throws: DecodingFault.self) { try Command(decoding: Array(bytes.prefix(count))) }
+            #expect(throws: DecodingFault.self) { try Command(decoding: Payload(0..<count, of: bytes)) }
         }
     }
 
     @Test("Unknown versions and kinds, a mark beyond its operation and node 0 are refused with what they are")
     func refused() {
         let bytes = Self.commands[3].encoded()
-        func changed(_ place: Int, _ value: UInt8) -> [UInt8] {
+        func changed(_ place: Int, _ value: UInt8) -> Payload {
             var copy = bytes
             copy[place] = value
-            return copy
+            return Payload(copy)
         }
         #expect(throws: DecodingFault.unknownVersion(2)) { try Command(decoding: changed(0, 2)) }
         #expect(throws: DecodingFault.unknownCode(field: "kind", code: 9)) { try Command(decoding: changed(1, 9)) }

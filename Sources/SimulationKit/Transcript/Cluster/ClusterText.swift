@@ -72,6 +72,7 @@ extension ConfigurationChange {
 extension Entry {
     /// `1/4 EntryNormal "foo"`.
     var text: String {
+        let payload = Array(payload)
         switch type {
         case .normal: return "\(term)/\(index) EntryNormal \(payload.quoted)"
         case .configurationChange:
