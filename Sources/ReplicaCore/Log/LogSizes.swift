@@ -47,7 +47,9 @@ struct LogSizes: Sendable {
     /// Between two samples as if all entries were alike.
     private func byteCount(upTo index: LogIndex) -> UInt64 {
         guard index < last else { return total }
-        guard let place = samples.lastIndex(where: { $0.index <= index }) else { return 0 }
+        // Asked for after each batch, and a log has thousands of samples.
+        let place = samples.partitioningIndex { $0.index > index } - 1
+        guard place >= 0 else { return 0 }
         let low = samples[place]
         let high = place + 1 < samples.count ? samples[place + 1] : (index: last, byteCount: total)
         guard high.index > low.index else { return low.byteCount }
