@@ -1,6 +1,6 @@
 /// The objects of a page. Their keys share one buffer, and neighbours their texts: a page takes a few allocations, and not a thousand.
 ///
-/// As a collection it makes a `ListedObject` of each. `forEachInPlace` makes none.
+/// As a collection it makes a `ListedObject` of each. `forEachRun`, `key` and `fields` make none.
 package struct ListedObjects: Sendable {
     /// What is said of an object without a reference to memory.
     package struct Fields: Sendable {
@@ -53,14 +53,24 @@ package struct ListedObjects: Sendable {
         append(key: object.key.bytes.span, fields)
     }
 
-    package func forEachInPlace(_ body: (_ key: Span<UInt8>, Fields, Texts) -> Void) {
-        var next = 0
+    /// Calls `body` with the indices of neighbours that have the same texts.
+    package func forEachRun(_ body: (Range<Int>, Texts) -> Void) {
+        var end = 0
         for (index, texts) in texts.enumerated() {
-            while next < entries.count, entries[next].textsIndex == index {
-                body(keys.span.extracting(entries[next].key), entries[next].fields, texts)
-                next += 1
-            }
+            let start = end
+            while end < entries.count, entries[end].textsIndex == index { end += 1 }
+            body(start..<end, texts)
         }
+    }
+
+    @_lifetime(borrow self)
+    package func key(at index: Int) -> Span<UInt8> { keys.span.extracting(entries[index].key) }
+
+    package func fields(at index: Int) -> Fields { entries[index].fields }
+
+    /// - Precondition: there is at least one.
+    package func keyByteCount(of indices: Range<Int>) -> Int {
+        entries[indices.upperBound - 1].key.upperBound - entries[indices.lowerBound].key.lowerBound
     }
 }
 

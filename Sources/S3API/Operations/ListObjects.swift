@@ -1,5 +1,6 @@
 package import HTTPServer
 import Metadata
+import NIOCore
 import NIOHTTP1
 
 extension S3Operations {
@@ -84,20 +85,35 @@ extension XMLWriter {
         element("IsTruncated", isTruncated)
     }
 
-    /// The keys of ListObjects. Each write to the buffer costs as much as fifty bytes of it, so that a key has few.
+    /// The keys of ListObjects. Each write to the buffer costs as much as fifty bytes of it, so that keys without escapes share one.
     fileprivate mutating func contents(_ objects: ListedObjects, encodesURL: Bool, showsOwner: Bool) {
-        objects.forEachInPlace { key, object, texts in
-            let isKeyPlain = URLEscape.isPlain(key)
-            let isEndPlain = !showsOwner && texts.storageClass == nil
-            if !isKeyPlain {
+        objects.forEachRun { run, texts in
+            var end = XMLWriter()
+            if showsOwner { end.owner(texts.owner) }
+            end.storageClass(texts.storageClass)
+            end.raw("</Contents>")
+            var rest = run
+            while let first = rest.first {
                 raw("<Contents><Key>")
-                self.key(key, encodesURL: encodesURL)
+                key(objects.key(at: first), encodesURL: encodesURL)
+                let count = contents(objects, behindFirstKeyOf: rest.prefix(32), end: end.buffer.readableBytesUInt8Span)
+                rest = rest.dropFirst(count)
             }
-            piece(byteCountMax: 384 + key.count) { text in
-                if isKeyPlain {
+        }
+    }
+
+    /// - Returns: how many objects are written whole: up to the next key that needs an escape.
+    private mutating func contents(_ objects: ListedObjects, behindFirstKeyOf indices: Range<Int>, end: Span<UInt8>) -> Int {
+        var count = 0
+        piece(byteCountMax: indices.count * (320 + end.count) + objects.keyByteCount(of: indices)) { text in
+            for index in indices {
+                if count > 0 {
+                    let key = objects.key(at: index)
+                    guard URLEscape.isPlain(key) else { return }
                     text.append("<Contents><Key>")
                     text.append(copying: key)
                 }
+                let object = objects.fields(at: index)
                 text.append("</Key><LastModified>")
                 ISODate.write(milliseconds: object.lastModifiedMilliseconds, to: &text)
                 text.append("</LastModified><ETag>&quot;")
@@ -107,18 +123,12 @@ extension XMLWriter {
                 text.append("<Size>")
                 text.append(object.size)
                 text.append("</Size>")
-                guard isEndPlain else { return }
-                text.append(Self.standardClass)
-                text.append("</Contents>")
+                text.append(copying: end)
+                count += 1
             }
-            if isEndPlain { return }
-            if showsOwner { owner(texts.owner) }
-            storageClass(texts.storageClass)
-            raw("</Contents>")
         }
+        return count
     }
-
-    private static var standardClass: StaticString { "<StorageClass>STANDARD</StorageClass>" }
 
     mutating func checksum(_ algorithm: ChecksumAlgorithm?, _ kind: ObjectChecksum.Kind?) {
         piece(byteCountMax: 128) { $0.append(algorithm, kind) }
@@ -128,7 +138,7 @@ extension XMLWriter {
         if let storageClass {
             element("StorageClass", storageClass)
         } else {
-            raw(Self.standardClass)
+            raw("<StorageClass>STANDARD</StorageClass>")
         }
     }
 }

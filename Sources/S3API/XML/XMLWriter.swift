@@ -9,6 +9,9 @@ package import NIOCore
 package struct XMLWriter {
     package private(set) var buffer: ByteBuffer
 
+    /// For a part that a document repeats.
+    init() { buffer = ByteBuffer() }
+
     /// Starts the document: declaration and root element.
     /// - Parameter hasNamespace: S3's, which almost all of its documents have.
     package init(root: StaticString, hasNamespace: Bool = true, byteCountEstimate: Int = 512) {

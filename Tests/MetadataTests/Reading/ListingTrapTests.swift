@@ -17,7 +17,7 @@ struct ListingTrapTests {
         let bucket = try #require(try reader.bucket(named: "b"))
         let objects = try reader.listObjects(ListObjects(bucket: Sample.reference("b")), in: bucket).objects
         var inPlace: [String?] = []
-        objects.forEachInPlace { _, _, texts in inPlace.append(texts.storageClass) }
+        objects.forEachRun { run, texts in inPlace += run.map { _ in texts.storageClass } }
         #expect(inPlace == classes)
         #expect(objects.map(\.storageClass) == classes)
     }

@@ -47,6 +47,16 @@ struct ListingTests {
         #expect(plain.text.contains("<Key>&#x1;</Key>") && plain.text.contains("<Owner><ID>alice-id</ID>"))
     }
 
+    @Test("Keys with and without escapes are all there, wherever they meet", arguments: ["", "&list-type=2"])
+    func mixedKeys(version: String) async throws {
+        let escaped: Set = [100, 101, 133, 166, 167, 239]
+        let keys = (100..<240).map { "\($0)" + (escaped.contains($0) ? "%26" : "") }
+        let reply = try await service(keys).send(.GET, "/bucket?encoding-type=url\(version)")
+        let contents = reply.text.split(separator: "<Contents><Key>").dropFirst()
+        #expect(contents.map { String($0.prefix { $0 != "<" }) } == keys)
+        #expect(contents.dropLast().allSatisfy { $0.hasSuffix("<StorageClass>STANDARD</StorageClass></Contents>") })
+    }
+
     @Test("Pages follow each other without gap or repetition, whatever their size", arguments: [1, 2, 3, 4, 7])
     func pages(maxKeys: Int) async throws {
         let service = try await service(["a", "b/1", "b/2", "c", "d/1", "e", "%F0%9F%98%80"])
