@@ -34,7 +34,7 @@ extension MetadataService {
         var request = request
         request.admit(try await access.decide(request))
         let plan = try BodyPlan(
-            operation: request.operation, headers: ["transfer-encoding": "chunked"],
+            operation: request.operation, contentLength: nil, headers: ["transfer-encoding": "chunked"],
             signature: VerifiedSignature(identity: request.identity, payloadHash: .unsigned), limits: s3.configuration.limits)
         request.body = .streamed(
             VerifiedBodyStream(

@@ -31,17 +31,9 @@ package struct BodyPlan: Sendable {
     package var chunkSigning: ChunkSigningContext?
     package var offloadedHashByteCountMin: Int
 
+    /// - Parameter contentLength: that header, which `headers` need not have (`S3HeaderPolicy.Sorted`).
     /// - Throws: `MissingContentLength`, `EntityTooLarge`, `InvalidDigest`, `InvalidArgument`, `InvalidRequest`.
     package init(
-        operation: S3Operation, headers: HTTPHeaders, signature: VerifiedSignature, limits: S3Limits
-    ) throws(S3Error) {
-        try self.init(
-            operation: operation, contentLength: headers.first(name: "content-length"), headers: headers, signature: signature,
-            limits: limits)
-    }
-
-    /// For headers that have given up their `Content-Length` (`S3HeaderPolicy.Sorted`).
-    init(
         operation: S3Operation, contentLength: String?, headers: HTTPHeaders, signature: borrowing VerifiedSignature,
         limits: S3Limits
     ) throws(S3Error) {

@@ -28,7 +28,7 @@ extension AdmittedRequest {
         var framed = headers
         framed.add(name: "transfer-encoding", value: "chunked")
         var plan = try BodyPlan(
-            operation: .putObject, headers: framed,
+            operation: .putObject, contentLength: nil, headers: framed,
             signature: VerifiedSignature(identity: identity, payloadHash: .unsigned), limits: configuration.limits)
         if let policy {
             plan.byteCountMin = policy.byteCountMin

@@ -67,7 +67,8 @@ extension S3Service {
         let now = configuration.clock()
         let target = try S3Target(parsing: request.target)
         let plan = try BodyPlan(
-            operation: .absentFeature("IAM"), headers: request.headers,
+            operation: .absentFeature("IAM"), contentLength: request.headers.first(name: "content-length"),
+            headers: request.headers,
             signature: VerifiedSignature(identity: .anonymous, payloadHash: .unsigned), limits: configuration.limits)
         let body = try await S3RequestBody(request.body, plan: plan, hashing: hashing, eventLoop: request.eventLoop)
         let form = Array((try await body.collect(upTo: Self.formByteCountMax)).bytes.readableBytesView)

@@ -110,10 +110,7 @@ package struct SignedHeaders: Sendable {
     /// Most values are.
     private static func isCanonical(_ value: String) -> Bool {
         let value = value.utf8.span
-        // Without an early exit the loop is vectorized.
-        var least = UInt8.max
-        for position in value.indices { least = min(least, value[position]) }
-        if least > UInt8(ascii: " ") { return true }
+        if value.leastByte > UInt8(ascii: " ") { return true }
         // As if a space stood before the first byte: there must be none at the start either.
         var previous = UInt8(ascii: " ")
         for position in value.indices {
@@ -168,5 +165,15 @@ package enum ASCIICase {
     @inline(__always)
     static func lower(_ byte: UInt8) -> UInt8 {
         (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
+    }
+}
+
+extension Span<UInt8> {
+    /// 255 if there is none. Without an early exit the loop is vectorized.
+    @inline(__always)
+    var leastByte: UInt8 {
+        var least = UInt8.max
+        for index in indices { least = Swift.min(least, self[index]) }
+        return least
     }
 }

@@ -36,9 +36,7 @@ final class SigningProfile: Sendable {
         guard authorization.count > signatureDigitCount else { return nil }
         let signature = authorization.extracting(last: signatureDigitCount)
         // Space and comma lie below all digits.
-        var least = UInt8.max
-        for index in signature.indices { least = min(least, signature[index]) }
-        return least >= UInt8(ascii: "0") ? authorization.count - signatureDigitCount : nil
+        return signature.leastByte >= UInt8(ascii: "0") ? authorization.count - signatureDigitCount : nil
     }
 }
 

@@ -76,7 +76,9 @@ struct BodyVerificationTests {
         do throws(S3Error) {
             let verified = try TestSigner.verifier().verify(
                 method: .PUT, target: S3Target(parsing: target), headers: headers, nowMilliseconds: TestSigner.nowMilliseconds)
-            let plan = try BodyPlan(operation: operation, headers: headers, signature: verified, limits: limits)
+            let plan = try BodyPlan(
+                operation: operation, contentLength: headers.first(name: "content-length"), headers: headers,
+                signature: verified, limits: limits)
             let body = try await S3RequestBody(source, plan: plan, hashing: S3HashingPool(threads: pool), eventLoop: loop)
             let (bytes, digests) = try await body.collect(upTo: 1 << 24)
             return .success((Array(bytes.readableBytesView), digests))
@@ -282,7 +284,9 @@ struct BodyVerificationTests {
             method: .PUT, target: S3Target(parsing: "/b/k"), headers: headers, nowMilliseconds: TestSigner.nowMilliseconds)
         let stream = VerifiedBodyStream(
             source: ScriptedBody([body]),
-            plan: try BodyPlan(operation: .putObject, headers: headers, signature: verified, limits: S3Limits()),
+            plan: try BodyPlan(
+                operation: .putObject, contentLength: headers.first(name: "content-length"), headers: headers,
+                signature: verified, limits: S3Limits()),
             hashing: S3HashingPool(threads: Self.pool), eventLoop: MultiThreadedEventLoopGroup.singleton.any())
         var pieces: [[UInt8]] = []
         while let piece = try await stream.next() { pieces.append(Array(piece.readableBytesView)) }
@@ -391,7 +395,9 @@ struct BodyVerificationTests {
         let signed = try TestSigner().sign(.PUT, "/b/k", headers: ["Content-Length": "5"], payload: "UNSIGNED-PAYLOAD")
         let verified = try TestSigner.verifier().verify(
             method: .PUT, target: S3Target(parsing: "/b/k"), headers: signed, nowMilliseconds: TestSigner.nowMilliseconds)
-        let plan = try BodyPlan(operation: .putObject, headers: signed, signature: verified, limits: S3Limits())
+        let plan = try BodyPlan(
+            operation: .putObject, contentLength: signed.first(name: "content-length"), headers: signed, signature: verified,
+            limits: S3Limits())
         let stream = VerifiedBodyStream(
             source: ScriptedBody([[1, 2]]), plan: plan, hashing: S3HashingPool(threads: Self.pool),
             eventLoop: MultiThreadedEventLoopGroup.singleton.any())
