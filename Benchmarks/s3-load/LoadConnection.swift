@@ -33,7 +33,9 @@ final class LoadPlan: Sendable {
 
 struct LoadResult: Sendable {
     var latencies = Latencies()
-    var errorCount = 0
+    /// How often each thing went wrong.
+    var errors: [String: Int] = [:]
+    var errorCount: Int { errors.values.reduce(0, +) }
     /// All answers, those of the time of warming up too.
     var answerCount = 0
     /// From the first measured moment to the last answer.
@@ -41,7 +43,7 @@ struct LoadResult: Sendable {
 
     mutating func merge(_ other: LoadResult) {
         latencies.merge(other.latencies)
-        errorCount += other.errorCount
+        errors.merge(other.errors, uniquingKeysWith: +)
         answerCount += other.answerCount
         measuredNanoseconds = max(measuredNanoseconds, other.measuredNanoseconds)
     }
@@ -82,7 +84,7 @@ final class LoadConnection: ChannelInboundHandler {
         } else {
             if received.readableBytes == 0 { received = bytes } else { received.writeBuffer(&bytes) }
             guard let head = ResponseHead(received) else { return }
-            if head.status / 100 != 2 { figures.errorCount += 1 }
+            if head.status / 100 != 2 { figures.errors["status \(head.status)", default: 0] += 1 }
             bodyBytesLeft = (plan.isHead ? 0 : head.contentLength) - (received.readableBytes - head.byteCount)
             received = ByteBuffer()
             isInBody = true
@@ -132,12 +134,12 @@ final class LoadConnection: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        if !isFinished { figures.errorCount += 1 }
+        if !isFinished { figures.errors["the server closed the connection", default: 0] += 1 }
         finish(context)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        figures.errorCount += 1
+        figures.errors["\(error)", default: 0] += 1
         finish(context)
     }
 }

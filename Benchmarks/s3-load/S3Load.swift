@@ -80,7 +80,7 @@ struct S3Load: AsyncParsableCommand {
             results, processorSeconds: processorSeconds - processorSecondsAtStart,
             seconds: Double((NIODeadline.now() - start).nanoseconds) / 1e9)
         try await group.shutdownGracefully()
-        if results.errorCount > 0 { throw ExitCode.failure }
+        guard results.errors.isEmpty else { throw LoadFailure(errors: results.errors) }
     }
 
     /// All endpoints get the same ones: a server takes the `Host` that is signed.
@@ -134,5 +134,14 @@ struct S3Load: AsyncParsableCommand {
 
     private func rounded(_ value: Double) -> Double {
         (value * 1000).rounded() / 1000
+    }
+}
+
+private struct LoadFailure: Error, CustomStringConvertible {
+    let errors: [String: Int]
+
+    var description: String {
+        "requests have failed: "
+            + errors.sorted { $0.value > $1.value }.map { "\($0.key) (\($0.value))" }.joined(separator: ", ")
     }
 }
