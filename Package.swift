@@ -490,12 +490,11 @@ for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains
     ]
 }
 
-// The functions that requests run lie side by side (docs/decisions/0019-speed.md). lld comes with the toolchain.
+// The server's code is laid out by a profile (docs/decisions/0022-code-layout.md).
 for target in package.targets where target.name == "rustfs-metadata" {
-    let list = "\(Context.packageDirectory)/Sources/rustfs-metadata/hot-functions.txt"
-    target.exclude = ["hot-functions.txt"]
+    target.exclude = ["profile.yaml.gz"]
     target.linkerSettings?.append(
-        .unsafeFlags(["-use-ld=lld", "-Xlinker", "--symbol-ordering-file=\(list)", "-Xlinker", "--no-warn-symbol-ordering"]))
+        .unsafeFlags(["-use-ld=lld", "-ld-path=\(Context.packageDirectory)/script/link"], .when(configuration: .release)))
 }
 
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.

@@ -6,7 +6,9 @@ with AVX2. One without it runs other code for hashes and copies.
 
 import argparse
 import collections
+import gzip
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -22,7 +24,9 @@ from figures import BINARIES, load, say  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
 TABLE = pathlib.Path(__file__).with_name("instructions.txt")
-HOT_FUNCTIONS = ROOT / "Sources" / "rustfs-metadata" / "hot-functions.txt"
+PROFILE = ROOT / "Sources" / "rustfs-metadata" / "profile.yaml.gz"
+# The server before script/link has laid it out: its counts do not depend on the profile.
+LINKED = BINARIES / "rustfs-metadata.linked"
 BUCKET = "bench"
 KEYS = 1500
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
@@ -34,7 +38,7 @@ BY_CHANCE = re.compile(r"_ZN7rocksdb14InlineSkipList.*6InsertILb")
 # What a count may differ from the table's.
 TOLERANCE = 0.03
 ROUNDS = 3
-# Of the functions that a request runs, the share that the linker's list may lack.
+# Of the functions that a request runs, the share that the profile may lack.
 UNLISTED_MAX = 0.1
 
 
@@ -53,7 +57,7 @@ class CountedCluster:
         self.directory.mkdir(parents=True)
         # Valgrind cannot read Swift's debug information.
         server = self.server = self.directory / "server"
-        subprocess.run(["strip", "--strip-debug", "-o", server, BINARIES / "rustfs-metadata"], check=True)
+        subprocess.run(["strip", "--strip-debug", "-o", server, LINKED], check=True)
         # Hashes with a seed of each process, and addresses that change, would make tables of other lengths.
         self.cluster.binary.write_text(
             "#!/bin/bash\nexport SWIFT_DETERMINISTIC_HASHING=1\n"
@@ -80,9 +84,9 @@ class CountedCluster:
             subprocess.run(command, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def symbols(self):
-        """Those of the program itself."""
+        """The functions of the program itself."""
         lines = subprocess.run(["nm", "--defined-only", self.server], check=True, stdout=subprocess.PIPE, text=True).stdout
-        return {line.split()[-1] for line in lines.splitlines()}
+        return set(re.findall(r"^[0-9a-f]+ [TtWw] (\S+)$", lines, re.MULTILINE))
 
     def count(self, run, within=None):
         """What `run()` returns, the instructions meanwhile by function, and how many ticks passed."""
@@ -168,6 +172,21 @@ def paths(node):
     return {"get": get, "put": put, "apply": put, "list": list_pages}
 
 
+def profiled_functions():
+    """BOLT writes `/1` behind the name of a local symbol."""
+    return set(re.findall(r"^  - name: +'?([^'/\n]+)", gzip.decompress(PROFILE.read_bytes()).decode(), re.MULTILINE))
+
+
+def check_layout(hot):
+    """Ends the program unless the server is laid out, by a profile that has most of these functions."""
+    if b".bolt.org.text" not in subprocess.check_output(["readelf", "--wide", "--sections", BINARIES / "rustfs-metadata"]):
+        sys.exit("script/link has not laid the server out. Is bolt-19 installed? Then delete the server, and build it again.")
+    unlisted = hot - profiled_functions()
+    print(f"{PROFILE.name} lacks {len(unlisted)} of the {len(hot)} functions that GET and PUT run")
+    if len(unlisted) > UNLISTED_MAX * len(hot):
+        sys.exit("That is more than a tenth: script/bench profile")
+
+
 def read_table():
     lines = TABLE.read_text().splitlines() if TABLE.exists() else []
     return {name: int(count) for name, count in (line.split() for line in lines)}
@@ -204,12 +223,8 @@ def main():
     elif not is_as_before:
         say("A count differs by more than 3 %. If that is meant: script/bench instructions --save")
         sys.exit(1)
-    unlisted = hot - set(HOT_FUNCTIONS.read_text().split())
-    if hot:
-        print(f"{HOT_FUNCTIONS.name} lacks {len(unlisted)} of the {len(hot)} functions that GET and PUT run")
-    if len(unlisted) > UNLISTED_MAX * len(hot):
-        say("That is more than a tenth: script/bench hot-functions")
-        sys.exit(1)
+    if hot and platform.machine() == "x86_64":
+        check_layout(hot)
 
 
 if __name__ == "__main__":

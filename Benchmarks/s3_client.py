@@ -1,10 +1,13 @@
 """An S3 client of one connection, so cheap that what is measured is the server: a raw socket, signatures by hand."""
 
+import base64
 import hashlib
 import hmac
 import socket
 import time
 import urllib.parse
+import uuid
+import zlib
 
 ACCESS_KEY = SECRET_KEY = "rustfsadmin"
 REGION = "us-east-1"
@@ -40,27 +43,24 @@ class S3Client:
     def close(self):
         self.socket.close()
 
-    def _head(self, method, path, query, length):
-        """The head of a request whose payload is not signed (Signature Version 4, "Authorization header")."""
+    def _head(self, method, path, query, length, signed=None, unsigned=None):
+        """The head of a request (Signature Version 4, "Authorization header"). Its payload is not signed unless `signed` has the hash."""
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         scope = f"{stamp[:8]}/{REGION}/s3/aws4_request"
-        names = "host;x-amz-content-sha256;x-amz-date"
-        canonical = (
-            f"{method}\n{path}\n{query}\nhost:{self.host}\nx-amz-content-sha256:UNSIGNED-PAYLOAD\n"
-            f"x-amz-date:{stamp}\n\n{names}\nUNSIGNED-PAYLOAD"
-        )
+        signed = {"Host": self.host, "x-amz-content-sha256": "UNSIGNED-PAYLOAD", "x-amz-date": stamp, **(signed or {})}
+        ordered = sorted((name.lower(), value) for name, value in signed.items())
+        names = ";".join(name for name, _ in ordered)
+        lines = "".join(f"{name}:{value}\n" for name, value in ordered)
+        canonical = f"{method}\n{path}\n{query}\n{lines}\n{names}\n{signed['x-amz-content-sha256']}"
         key = ("AWS4" + SECRET_KEY).encode()
         for part in scope.split("/"):
             key = _hmac(key, part)
         digest = hashlib.sha256(canonical.encode()).hexdigest()
         signature = _hmac(key, f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{digest}").hex()
-        content_length = f"Content-Length: {length}\r\n" if length is not None else ""
+        fields = {**signed, **(unsigned or {}), **({} if length is None else {"Content-Length": length})}
+        fields["Authorization"] = f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope}, SignedHeaders={names}, Signature={signature}"
         target = f"{path}?{query}" if query else path
-        return (
-            f"{method} {target} HTTP/1.1\r\nHost: {self.host}\r\nx-amz-content-sha256: UNSIGNED-PAYLOAD\r\n"
-            f"x-amz-date: {stamp}\r\n{content_length}Authorization: AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope}, "
-            f"SignedHeaders={names}, Signature={signature}\r\n\r\n"
-        ).encode()
+        return (f"{method} {target} HTTP/1.1\r\n" + "".join(f"{name}: {value}\r\n" for name, value in fields.items()) + "\r\n").encode()
 
     def _read_answer(self):
         """Reads a head; its status, its fields, and what has come of the body with it."""
@@ -97,6 +97,26 @@ class S3Client:
     def request(self, method, path, query="", length=None):
         """The body of the answer."""
         self._send_head(self._head(method, path, query, length))
+        return self._read_body()
+
+    def request_as_sdk(self, method, path, query="", body=None):
+        """The same with the headers of an AWS SDK: a signed payload, its checksum, and what tells of the SDK."""
+        signed = {"x-amz-content-sha256": hashlib.sha256(body or b"").hexdigest()}
+        if body is not None:
+            checksum = base64.b64encode(zlib.crc32(body).to_bytes(4, "big")).decode()
+            signed |= {"Content-Type": "text/plain", "x-amz-checksum-crc32": checksum, "x-amz-sdk-checksum-algorithm": "CRC32"}
+        elif not query:
+            signed["x-amz-checksum-mode"] = "ENABLED"
+        unsigned = {
+            "Accept-Encoding": "identity",
+            "User-Agent": "Boto3/1.40.0 md/Botocore#1.40.0 ua/2.1 os/linux md/arch#x86_64 lang/python#3.11.2 cfg/retry-mode#legacy",
+            "amz-sdk-invocation-id": uuid.uuid4(),
+            "amz-sdk-request": "attempt=1",
+        }
+        self._send_head(self._head(method, path, query, None if body is None else len(body), signed, unsigned) + (body or b""))
+        return self._read_body()
+
+    def _read_body(self):
         start, length = self._read_head()
         body = bytearray(length)
         body[: len(start)] = start

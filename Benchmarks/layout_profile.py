@@ -1,0 +1,131 @@
+"""Writes the profile by which script/link lays the server out (docs/decisions/0022-code-layout.md). Started by script/bench.
+
+The same loads run twice: under callgrind, which finds the functions that requests run, and on a server in which BOLT counts the
+jumps of these functions.
+"""
+
+import argparse
+import collections
+import gzip
+import pathlib
+import shutil
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+sys.dont_write_bytecode = True
+sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
+
+from clusters import Cluster  # noqa: E402
+from figures import BINARIES, load  # noqa: E402
+from instructions import BUCKET, KEYS, LINKED, PROFILE, CountedCluster  # noqa: E402
+from s3_client import S3Client  # noqa: E402
+
+# Instructions that a function has in the mean request of a load, at least.
+COUNT_MIN = 0.5
+# BOLT finds its library for instrumented programs only by this path.
+TOOLS = pathlib.Path("/usr/lib/llvm-19/bin")
+
+
+def as_sdk(ports, count):
+    """Writes, reads, lists and deletes objects as an SDK does, at every node; returns how many requests that were."""
+    for port in ports:
+        client = S3Client(("127.0.0.1", port))
+        for number in range(count):
+            path = f"/{BUCKET}/folder-{port}/file-{number}.txt"
+            client.request_as_sdk("PUT", path, body=bytes(number % 16 * 500 + 1))
+            client.request_as_sdk("GET", path)
+            client.request_as_sdk("GET", f"/{BUCKET}", f"delimiter=%2F&encoding-type=url&list-type=2&prefix=folder-{port}%2F")
+            client.request_as_sdk("DELETE", path)
+        client.close()
+    return 4 * count * len(ports)
+
+
+def loads(ports, scale):
+    """Each runs some requests, and returns how many."""
+
+    def generated(kind, **options):
+        return lambda: load(kind, *ports, seconds=600, warm_up=0, **options)["all_requests"]
+
+    yield generated("put", keys=2000 * scale, prefix="many-", size=256)
+    yield generated("put", keys=200 * scale, prefix="lone-", size=256, connections=1)
+    yield generated("put", keys=KEYS, size=256)
+    yield generated("get", keys=KEYS, passes=scale)
+    yield generated("head", keys=KEYS, passes=1)
+    yield generated("list", keys=30, passes=scale, connections=4)
+    yield lambda: as_sdk(ports, 40 * scale)
+
+
+def hot_functions(directory):
+    hot = set()
+    with CountedCluster(directory, nodes=3) as cluster:
+        for run in loads(cluster.ports, 1):
+            requests, functions, _ = cluster.count(run)
+            counts = collections.Counter()
+            for function, count in functions.items():
+                # The depth of a recursion follows the name.
+                counts[function.partition("'")[0]] += count
+            hot |= {function for function, count in counts.items() if count >= COUNT_MIN * requests}
+        return sorted(hot & cluster.symbols())
+
+
+def rewritable(functions):
+    """Without those that BOLT may misread.
+
+    An async function jumps through a relative pointer, which BOLT takes for a table of jumps. BoringSSL has assembly written by hand."""
+    texts = subprocess.check_output(["swift-demangle", "--compact"], input="\n".join(functions), text=True).splitlines()
+    return [function for function, text in zip(functions, texts, strict=True) if "async" not in text and "BoringSSL" not in text]
+
+
+def run_quietly(*command):
+    result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if result.returncode:
+        sys.exit(result.stdout)
+
+
+def profile(functions, work):
+    """As the text of YAML."""
+    # BOLT writes `/1` behind the name of a local symbol.
+    (work / "functions").write_text("".join(f"{function}\n{function}/1\n" for function in functions))
+    # The room that script/link has made cannot be written to, and so cannot take counters.
+    run_quietly("llvm-objcopy", "-N", "__bolt_reserved_start", "-N", "__bolt_reserved_end", LINKED, work / LINKED.name)
+    bolt = [TOOLS / "llvm-bolt", work / LINKED.name, f"--funcs-file-no-regex={work / 'functions'}"]
+    counting = ["--instrument", f"--instrumentation-file={work / 'counts'}", "--instrumentation-file-append-pid"]
+    run_quietly(*bolt, *counting, "-o", work / "server")
+    cluster = Cluster(work / "nodes", count=3)
+    cluster.binary = work / "server"
+    with cluster:
+        client = S3Client(("127.0.0.1", cluster.s3_ports[0]))
+        client.create_bucket(BUCKET)
+        client.close()
+        for run in loads(cluster.s3_ports, 20):
+            run()
+        # A node writes its counts when it exits.
+        for member in range(cluster.count):
+            cluster.end(member)
+    run_quietly(TOOLS / "merge-fdata", *work.glob("counts.*"), "-o", work / "merged")
+    run_quietly(*bolt, "--data", work / "merged", "-w", work / "profile.yaml", "-o", "/dev/null")
+    return (work / "profile.yaml").read_text().replace(f"{work}/", "")
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="script/bench profile")
+    parser.add_argument("--directory", type=pathlib.Path, default=ROOT / ".build" / "bench")
+    directory = parser.parse_args().directory.resolve()
+    if not TOOLS.exists():
+        sys.exit("The profile is made on x86-64, with Debian's bolt-19.")
+    functions = rewritable(hot_functions(directory))
+    work = directory / "profile"
+    shutil.rmtree(work, ignore_errors=True)
+    work.mkdir(parents=True)
+    try:
+        PROFILE.write_bytes(gzip.compress(profile(functions, work).encode(), mtime=0))
+    finally:
+        shutil.rmtree(work)
+    # SwiftPM does not know that the program depends on the profile.
+    (BINARIES / "rustfs-metadata").unlink()
+    print(f"{len(functions)} functions in {PROFILE.relative_to(ROOT)}; the next build lays the server out by them")
+
+
+if __name__ == "__main__":
+    main()
