@@ -510,7 +510,7 @@ where target.type != .system && !["CChecksum", "CConsolePages", "CRocksDBLogger"
             .enableUpcomingFeature("ImmutableWeakCaptures"),
             .treatAllWarnings(as: .error),
         ]
-    // Its decoder holds a span.
+    // Its decoder holds a span, and a page lends its keys as spans.
     if target.name == "Metadata" { target.swiftSettings?.append(.enableExperimentalFeature("Lifetimes")) }
     // Marks do not get through the macros of Swift Testing. Tests run with the library's checks on instead (script/sanitize).
     if target.type != .test { target.swiftSettings?.append(.strictMemorySafety()) }

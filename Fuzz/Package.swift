@@ -28,7 +28,8 @@ let package = Package(
         .target(name: "ObjectDataStore", dependencies: ["Checksum", "FileSystem", "StoredBodies"]),
         .target(
             name: "Metadata",
-            dependencies: ["KeyValueStore", "StoredBodies", .product(name: "NIOCore", package: "swift-nio")]),
+            dependencies: ["KeyValueStore", "StoredBodies", .product(name: "NIOCore", package: "swift-nio")],
+            swiftSettings: [.enableExperimentalFeature("Lifetimes")]),
         .target(
             name: "Backup",
             dependencies: ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"]),
@@ -53,7 +54,7 @@ let package = Package(
         .executableTarget(name: "fuzz-record", dependencies: ["Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-configuration-change", dependencies: ["Raft"]),
         .executableTarget(name: "fuzz-peer-message", dependencies: ["ReplicaCore"]),
-        .executableTarget(name: "fuzz-command", dependencies: ["ReplicaCore"]),
+        .executableTarget(name: "fuzz-command", dependencies: ["Raft", "ReplicaCore"]),
         .executableTarget(name: "fuzz-replication-record", dependencies: ["ReplicaCore"]),
         .executableTarget(
             name: "fuzz-backup-file",

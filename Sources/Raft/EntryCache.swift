@@ -43,6 +43,7 @@ package struct EntryCache: Sendable {
         }
         lastIndex = min(lastIndex, index.previous)
         guard let dropped else { return }
+        // Those that came in one message with the dropped ones would keep their bytes, uncounted.
         for place in (start..<storage.count).reversed() {
             guard storage[place].payload.sharesMemory(with: dropped) else { break }
             storage[place].payload.unshare()
@@ -68,7 +69,7 @@ package struct EntryCache: Sendable {
 
     private mutating func dropFirst() {
         byteCount -= cost(storage[start])
-        // Its memory goes at once, its place later.
+        // Its memory goes with the last entry of its message, its place later.
         storage[start].payload = []
         start += 1
     }

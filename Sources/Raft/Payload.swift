@@ -1,6 +1,7 @@
 /// The bytes of an entry or a command. Those that came in one message are parts of its memory, from the socket until they are applied.
 ///
-/// Unlike a slice it counts from 0. A part keeps all of the memory: who keeps some parts and drops others calls `unshare`.
+/// Unlike a slice it counts from 0. A part keeps all of the memory, which a cache does not count: its oldest entry may keep those
+/// before it in its message. Everywhere else, who keeps some parts of a message and drops others calls `unshare`.
 package struct Payload: Sendable {
     /// The memory that it keeps.
     package let storage: [UInt8]

@@ -37,6 +37,7 @@ extension RaftCore {
             if let conflict = new.first, conflict.index <= log.lastIndex { replace(from: conflict.index) }
         }
         for var entry in new {
+            // It would keep the bytes of those that were there already, uncounted.
             if new.count < entries.count { entry.payload.unshare() }
             log.append(entry)
         }

@@ -84,7 +84,8 @@ extension Configuration {
     /// The configuration after the entry of a change; nil if it cannot be made, which every node finds alike.
     package func changed(by entry: Entry) -> Configuration? {
         do {
-            return try ConfigurationChanger(restoring: self).changed(by: ConfigurationChange(decoding: Array(entry.payload)))
+            return try ConfigurationChanger(restoring: self).changed(
+                by: ConfigurationChange(decoding: Array(entry.payload.slice)))
         } catch { return nil }
     }
 

@@ -410,7 +410,7 @@ package struct ReplicatedStateMachine {
         guard var record = cluster else { preconditionFailure("a log without a genesis") }
         let change: ConfigurationChange
         do {
-            change = try ConfigurationChange(decoding: Array(entry.payload))
+            change = try ConfigurationChange(decoding: Array(entry.payload.slice))
             record.configuration = try ConfigurationChanger(restoring: record.configuration).changed(by: change)
         } catch { return }
         if record.members.take(MemberContext(decoding: change.context).members) { report.members = record.members }

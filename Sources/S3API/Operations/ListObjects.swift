@@ -96,16 +96,22 @@ extension XMLWriter {
             while let first = rest.first {
                 raw("<Contents><Key>")
                 key(objects.key(at: first), encodesURL: encodesURL)
-                let count = contents(objects, behindFirstKeyOf: rest.prefix(32), end: end.buffer.readableBytesUInt8Span)
+                let count = contents(
+                    objects, behindFirstKeyOf: rest.prefix(Self.pieceKeyCountMax), end: end.buffer.readableBytesUInt8Span)
                 rest = rest.dropFirst(count)
             }
         }
     }
 
+    /// Room is made for all keys of a piece, even if the second needs an escape.
+    private static var pieceKeyCountMax: Int { 32 }
+    /// From `<Contents>` to `</Size>` without the key: 88 of markup, date 24, ETag 38, checksum 128, size 20.
+    private static var fieldsByteCountMax: Int { 298 }
+
     /// - Returns: how many objects are written whole: up to the next key that needs an escape.
     private mutating func contents(_ objects: ListedObjects, behindFirstKeyOf indices: Range<Int>, end: Span<UInt8>) -> Int {
         var count = 0
-        piece(byteCountMax: indices.count * (320 + end.count) + objects.keyByteCount(of: indices)) { text in
+        piece(byteCountMax: indices.count * (Self.fieldsByteCountMax + end.count) + objects.keyByteCount(of: indices)) { text in
             for index in indices {
                 if count > 0 {
                     let key = objects.key(at: index)

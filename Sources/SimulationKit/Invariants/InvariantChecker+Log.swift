@@ -96,7 +96,7 @@ extension InvariantChecker {
 
     /// A learner becomes a voter when it has caught up: else the next decision might have to wait for it.
     private func checkPromotions(_ entry: Entry, _ view: NodeView) throws(InvariantViolation) {
-        guard let change = try? ConfigurationChange(decoding: Array(entry.payload)) else { return }
+        guard let change = try? ConfigurationChange(decoding: Array(entry.payload.slice)) else { return }
         let configuration = committed.configuration(at: committed.last)
         for step in change.steps where step.kind == .addVoter && !configuration.hasVoter(step.node) {
             guard Int(step.node.rawValue) <= views.count else { continue }

@@ -57,6 +57,17 @@ struct ListingTests {
         #expect(contents.dropLast().allSatisfy { $0.hasSuffix("<StorageClass>STANDARD</StorageClass></Contents>") })
     }
 
+    @Test("Each key has its own storage class, whatever its neighbours have")
+    func storageClasses() async throws {
+        let service = try await OperationsHarness()
+        let classes = ["STANDARD", "STANDARD", "REDUCED_REDUNDANCY", "REDUCED_REDUNDANCY", "STANDARD"]
+        for (key, name) in classes.enumerated() {
+            try await service.send(.PUT, "/bucket/\(key)", ["x-amz-storage-class": name])
+        }
+        let parts = try await service.send(.GET, "/bucket").text.split(separator: "<StorageClass>").dropFirst()
+        #expect(parts.map { String($0.prefix { $0 != "<" }) } == classes)
+    }
+
     @Test("Pages follow each other without gap or repetition, whatever their size", arguments: [1, 2, 3, 4, 7])
     func pages(maxKeys: Int) async throws {
         let service = try await service(["a", "b/1", "b/2", "c", "d/1", "e", "%F0%9F%98%80"])
