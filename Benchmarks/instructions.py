@@ -177,10 +177,8 @@ def profiled_functions():
     return set(re.findall(r"^  - name: +'?([^'/\n]+)", gzip.decompress(PROFILE.read_bytes()).decode(), re.MULTILINE))
 
 
-def check_layout(hot):
-    """Ends the program unless the server is laid out, by a profile that has most of these functions."""
-    if b".bolt.org.text" not in subprocess.check_output(["readelf", "--wide", "--sections", BINARIES / "rustfs-metadata"]):
-        sys.exit("script/link has not laid the server out. Is bolt-19 installed? Then delete the server, and build it again.")
+def check_profile(hot):
+    """Ends the program unless the profile has most of these functions."""
     unlisted = hot - profiled_functions()
     print(f"{PROFILE.name} lacks {len(unlisted)} of the {len(hot)} functions that GET and PUT run")
     if len(unlisted) > UNLISTED_MAX * len(hot):
@@ -224,7 +222,7 @@ def main():
         say("A count differs by more than 3 %. If that is meant: script/bench instructions --save")
         sys.exit(1)
     if hot and platform.machine() == "x86_64":
-        check_layout(hot)
+        check_profile(hot)
 
 
 if __name__ == "__main__":

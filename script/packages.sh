@@ -63,7 +63,7 @@ make_package() {
     local package=$1 sources=$2 folder
     shift 2
     mkdir -p "$package"
-    for folder in Sources Tests docs ops; do ln -sfn "$sources/$folder" "$package/$folder"; done
+    for folder in Sources Tests docs ops script; do ln -sfn "$sources/$folder" "$package/$folder"; done
     {
         cat "$sources/Package.swift"
         printf '\nvar needed: Set<String> = ['
