@@ -147,8 +147,8 @@ class Rates:
                     side.fill(keys)
                     self.note(side, read, measured(side, side.get(64, self.bench.seconds, keys)))
         add, rate = self.bench.figures.add, "requests_per_second"
-        add("PUT by 1 client: p50, of etcd's", self.ratio(puts[1], "p50_us"), "ratio", 0.75)
-        add("PUT by 64 clients: puts/s, of etcd's", self.ratio(puts[64], rate), "ratio", 2.2, at_least=True)
+        add("PUT by 1 client: p50, of etcd's", self.ratio(puts[1], "p50_us"), "ratio", 0.6)
+        add("PUT by 64 clients: puts/s, of etcd's", self.ratio(puts[64], rate), "ratio", 2.5, at_least=True)
         add("PUT by 1000 clients: puts/s, of etcd's", self.ratio(puts[1000], rate), "ratio", 1.8, at_least=True)
         add("Linearizable GET by 64 clients: gets/s, of etcd's", self.ratio(read, rate), "ratio", 4, at_least=True)
         members = 3
