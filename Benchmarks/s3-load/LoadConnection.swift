@@ -63,6 +63,11 @@ final class LoadConnection: ChannelInboundHandler {
     /// When the pending request was sent, or should have been: with a rate, waiting for the connection counts as latency.
     private var dueAt: NIODeadline
     private var isFinished = false
+    /// Of the request that has no answer yet.
+    private var sentAt: NIODeadline?
+
+    /// A request that has no answer for so long is an error, so that a frozen server does not keep the generator waiting.
+    private static let answerSecondsMax: Int64 = 60
 
     /// - Parameter share: of the interval, before the first request: 0 ..< 1.
     init(plan: LoadPlan, share: Double, eventLoop: any EventLoop) {
@@ -73,6 +78,15 @@ final class LoadConnection: ChannelInboundHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         sendNext(context)
+        watch(context)
+    }
+
+    private func watch(_ context: ChannelHandlerContext) {
+        guard !isFinished else { return }
+        let now = NIODeadline.now()
+        let deadline = (sentAt ?? now) + .seconds(Self.answerSecondsMax)
+        guard now < deadline else { return fail("no answer in \(Self.answerSecondsMax) seconds", context) }
+        context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.watch(context) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -91,6 +105,7 @@ final class LoadConnection: ChannelInboundHandler {
         }
         guard bodyBytesLeft <= 0 else { return }
         isInBody = false
+        sentAt = nil
         figures.answerCount += 1
         let now = NIODeadline.now()
         if now >= plan.measureFrom {
@@ -123,6 +138,7 @@ final class LoadConnection: ChannelInboundHandler {
         if plan.requests.body.readableBytes > 0 {
             request.writeImmutableBuffer(plan.requests.body)
         }
+        sentAt = .now()
         context.writeAndFlush(wrapOutboundOut(request), promise: nil)
     }
 
@@ -133,15 +149,14 @@ final class LoadConnection: ChannelInboundHandler {
         context.close(promise: nil)
     }
 
-    func channelInactive(context: ChannelHandlerContext) {
-        if !isFinished { figures.errors["the server closed the connection", default: 0] += 1 }
+    private func fail(_ reason: String, _ context: ChannelHandlerContext) {
+        figures.errors[reason, default: 0] += 1
         finish(context)
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        figures.errors["\(error)", default: 0] += 1
-        finish(context)
-    }
+    func channelInactive(context: ChannelHandlerContext) { fail("the server closed the connection", context) }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { fail("\(error)", context) }
 }
 
 /// The little that is read of an answer's head.
