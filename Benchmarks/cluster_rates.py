@@ -42,7 +42,7 @@ class Ours:
         return f"run-{self.prefixes}-"
 
     def put(self, clients, seconds, **options):
-        options = {"keys": int(20_000 * (seconds + 1)), "prefix": self.prefix(), **options}
+        options = {"keys": int(30_000 * (seconds + 1)), "prefix": self.prefix(), **options}
         return load_command("put", self.cluster.s3_ports, clients, size=SIZE, seconds=seconds, warm_up=1, **options)
 
     def fill(self, keys):
