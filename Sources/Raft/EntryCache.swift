@@ -1,14 +1,14 @@
 /// The newest entries of a log, in a row up to its end, so that they need not be read from the disk.
-package struct EntryCache: Sendable {
+struct EntryCache: Sendable {
     /// Those before `start` are forgotten; they go when they are many.
     private var storage: [Entry] = []
     private var start = 0
-    package private(set) var byteCount = 0
-    package private(set) var lastIndex: LogIndex
+    private(set) var byteCount = 0
+    private(set) var lastIndex: LogIndex
     /// What an entry counts for besides its payload.
-    package let entryOverheadByteCount: Int
+    private let entryOverheadByteCount: Int
 
-    package init(_ entries: [Entry], endingAt last: LogIndex, entryOverheadByteCount: Int) {
+    init(_ entries: [Entry], endingAt last: LogIndex, entryOverheadByteCount: Int) {
         precondition(entries.isEmpty || entries[entries.count - 1].index == last, "the newest entries end elsewhere")
         storage = entries
         lastIndex = last
@@ -21,21 +21,21 @@ package struct EntryCache: Sendable {
     private var count: Int { storage.count - start }
 
     /// `lastIndex` + 1 if nothing is kept.
-    package var firstIndex: LogIndex { lastIndex + (1 - count) }
+    var firstIndex: LogIndex { lastIndex + (1 - count) }
 
-    package func has(_ index: LogIndex) -> Bool { index >= firstIndex && index <= lastIndex }
+    func has(_ index: LogIndex) -> Bool { index >= firstIndex && index <= lastIndex }
 
-    package subscript(index: LogIndex) -> Entry? { has(index) ? storage[start + (index - firstIndex)] : nil }
+    subscript(index: LogIndex) -> Entry? { has(index) ? storage[start + (index - firstIndex)] : nil }
 
     /// - Precondition: it follows the last one.
-    package mutating func append(_ entry: Entry) {
+    mutating func append(_ entry: Entry) {
         storage.append(entry)
         lastIndex = entry.index
         byteCount += cost(entry)
     }
 
     /// Drops the entries from `index` on.
-    package mutating func truncate(from index: LogIndex) {
+    mutating func truncate(from index: LogIndex) {
         let dropped = self[index]?.payload
         while start < storage.count, let last = storage.last, last.index >= index {
             byteCount -= cost(last)
@@ -51,19 +51,18 @@ package struct EntryCache: Sendable {
     }
 
     /// The log goes on behind `index`, whatever came before.
-    package mutating func restart(behind index: LogIndex) {
+    mutating func restart(behind index: LogIndex) {
         self = EntryCache([], endingAt: index, entryOverheadByteCount: entryOverheadByteCount)
     }
 
-    package mutating func forget(upTo index: LogIndex) {
+    mutating func forget(upTo index: LogIndex) {
         while start < storage.count, storage[start].index <= index { dropFirst() }
         shrink()
     }
 
-    /// Drops the oldest while they are too many, but none from `kept` on.
-    package mutating func trim(countMax: Int = .max, byteCountMax: Int, keepingFrom kept: LogIndex) {
-        guard byteCount > byteCountMax || count > countMax else { return }
-        while byteCount > byteCountMax || count > countMax, start < storage.count, storage[start].index < kept { dropFirst() }
+    /// Drops the oldest while they take too much, but none from `kept` on.
+    mutating func trim(byteCountMax: Int, keepingFrom kept: LogIndex) {
+        while byteCount > byteCountMax, start < storage.count, storage[start].index < kept { dropFirst() }
         shrink()
     }
 

@@ -33,7 +33,7 @@ package struct RaftSettings: Sendable {
     package var applyByteCountMax = 4 << 20
     package var unappliedByteCountMax = 16 << 20
     /// Bytes kept of the newest entries, besides those that are not durable or not committed yet.
-    package var cacheByteCountMax = 16 << 20
+    package var cacheByteCountMax = 32 << 20
     /// Rounds of reads that a leader has under way; further reads wait and share the next one.
     package var readRoundCountMax = 64
     /// What a leader does when a change takes its vote away. The product hands over; scripts for other cores expect the others.

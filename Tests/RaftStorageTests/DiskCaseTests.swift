@@ -279,10 +279,22 @@ import Testing
         #expect(refusal.offset == end)
     }
 
+    @Test("An entry is read when it is durable, and the one that it replaces is not read any more")
+    func readOfReplacedEntry() throws {
+        let log = try LogFixture().open().log
+        try log.commit(LogBatch(hardState: state(2), entries: [entry(1, [1]), entry(2, [2])]))
+        let replacement = entry(2, term: 2, [3])
+        try log.append(LogBatch(entries: [replacement]))
+        let error = #expect(throws: LogError.self) { try log.allEntries() }
+        #expect(error?.description == LogError.beyondEnd(lastIndex: LogIndex(1)).description)
+        try log.write()
+        try log.synchronize()
+        #expect(try log.allEntries() == [entry(1, [1]), replacement])
+    }
+
     @Test("Reading damaged entries says where; it never gives others")
     func damagedRead() throws {
-        var fixture = LogFixture()
-        fixture.settings.cacheEntryCountMax = 1
+        let fixture = LogFixture()
         let log = try fixture.open().log
         try log.commit(LogBatch(hardState: state(1)))
         let place = log.durableEnd

@@ -25,7 +25,7 @@ struct RandomRun {
         fixture = LogFixture(
             hasDirectFiles: random.chance(50), segmentByteCount: 4_096 * Int.random(in: 5...12, using: &random))
         fixture.settings.retainedByteCountMin = random.chance(50) ? 0 : 50_000
-        fixture.settings.cacheEntryCountMax = random.chance(50) ? 2 : 1_000
+        fixture.settings.newestEntryCountMax = random.chance(50) ? 2 : 1_000
         fixture.settings.reserveCountMin = Int.random(in: 1...3, using: &random)
     }
 
@@ -111,9 +111,10 @@ struct RandomRun {
         guard log.contents.lastIndex.rawValue == state.lastIndex else { return "the log ends at \(log.contents.lastIndex)" }
         guard log.contents.hardState == state.hardState else { return "the hard state is \(log.contents.hardState)" }
         let base = log.contents.baseIndex.rawValue
-        guard base < state.lastIndex, random.chance(20) else { return nil }
-        let first = UInt64.random(in: base + 1...state.lastIndex, using: &random)
-        let last = UInt64.random(in: first...state.lastIndex, using: &random)
+        let durable = log.durableIndex.rawValue
+        guard base < durable, random.chance(20) else { return nil }
+        let first = UInt64.random(in: base + 1...durable, using: &random)
+        let last = UInt64.random(in: first...durable, using: &random)
         do throws(LogError) {
             let entries = try log.entries(
                 from: LogIndex(first), through: LogIndex(last), byteCountMax: Int.random(in: 0...20_000, using: &random))

@@ -14,7 +14,7 @@ public func fuzzLogReader(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     var settings = LogSettings()
     settings.segmentByteCount = 32_768
     settings.reserveCountMin = 1
-    settings.cacheEntryCountMax = 2
+    settings.newestEntryCountMax = 2
     let disk = FaultyFileSystem()
     let segment = "/log/" + LogFormat.segmentName(1)
     do {

@@ -16,7 +16,7 @@ package enum LogError: Error, Sendable, CustomStringConvertible {
     case entryTooLarge(index: LogIndex, byteCount: Int, byteCountMax: Int)
     /// The entries were compacted away; the first that is left.
     case compacted(firstIndex: LogIndex)
-    /// The log ends before.
+    /// What is durable of the log ends before.
     case beyondEnd(lastIndex: LogIndex)
     case closed
 

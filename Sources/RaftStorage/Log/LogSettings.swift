@@ -8,8 +8,9 @@ package struct LogSettings: Sendable {
     package var reserveCountMax = 4
     /// This much of the log stays behind a snapshot, for followers that are a little behind.
     package var retainedByteCountMin: UInt64 = 64 << 20
-    package var cacheEntryCountMax = 65_536
-    package var cacheByteCountMax = 32 << 20
+    /// Recovery reads so many of the newest entries, for the cache of the Raft core. The log itself keeps none in memory.
+    package var newestEntryCountMax = 65_536
+    package var newestByteCountMax = 32 << 20
 
     package init() {}
 }

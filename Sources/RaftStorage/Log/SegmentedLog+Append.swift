@@ -22,7 +22,6 @@ extension SegmentedLog {
         if let first = batch.entries.first, first.index <= table.contents.lastIndex { appendTruncation(before: first.index) }
         for entry in batch.entries { appendEntry(entry) }
         if let final = batch.hardState, final.commit > table.contents.hardState.commit { appendHardState(final) }
-        trimCache()
     }
 
     /// Appends a batch without records, if the newest durable one is not covered: whatever damages that one from now on is told
@@ -47,14 +46,11 @@ extension SegmentedLog {
 
     private func appendMark(_ change: LogBatch.SnapshotChange) {
         let mark = change.mark
-        let detail: UInt8
-        switch change {
-        case .compaction:
-            detail = LogRecord.MarkDetail.keepsTail
-        case .installation:
-            detail = LogRecord.MarkDetail.restarts
-            cache.restart(behind: mark.index)
-        }
+        let detail =
+            switch change {
+            case .compaction: LogRecord.MarkDetail.keepsTail
+            case .installation: LogRecord.MarkDetail.restarts
+            }
         unsafe mark.configuration.bytes().withUnsafeBytes { bytes in
             unsafe appendRecord(LogRecord(.snapshotMark, detail: detail, index: mark.index, term: mark.term, payload: bytes))
         }
@@ -65,7 +61,6 @@ extension SegmentedLog {
         let keep = index.previous
         guard let term = table.contents.term(at: keep) else { preconditionFailure("a truncation before what the log holds") }
         unsafe appendRecord(LogRecord(.truncation, index: keep, term: term))
-        cache.truncate(from: index)
         lowerMarks(to: keep)
     }
 
@@ -82,7 +77,6 @@ extension SegmentedLog {
             unsafe appendRecord(
                 LogRecord(.entry, detail: entry.type.rawValue, index: entry.index, term: entry.term, payload: bytes))
         }
-        cache.append(entry)
     }
 
     private func appendRecord(_ record: LogRecord) {

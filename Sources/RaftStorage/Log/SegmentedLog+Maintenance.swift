@@ -33,9 +33,7 @@ extension SegmentedLog {
         guard count > 0 else { return }
         released.append(contentsOf: table.segments[..<count].map { ReleasedSegment(path: $0.path, byteCount: $0.byteCount) })
         table.segments.removeFirst(count)
-        let base = table.segments[0].baseIndex
-        table.contents.forget(through: base)
-        cache.forget(upTo: base)
+        table.contents.forget(through: table.segments[0].baseIndex)
     }
 
     /// The next thing to do with files: a released one becomes a reserve, or a new one is made. Nil if there is nothing to do.

@@ -2,7 +2,7 @@ internal import FileSystem
 package import Raft
 
 extension SegmentedLog {
-    /// Entries from `first` up to `last`, as many as fit into `byteCountMax` bytes of payload, at least one.
+    /// Durable entries from `first` up to `last`, from the disk: as many as fit into `byteCountMax` bytes of records, at least one.
     ///
     /// - Throws: `.compacted` or `.beyondEnd` when the log does not hold them; `.refused` when the disk gives something else back
     ///   than was written; `.file` when it gives nothing. A failed read leaves the log usable.
@@ -12,25 +12,16 @@ extension SegmentedLog {
 
     /// What a read needs to know of the log, so that it can be performed while others use it.
     package func plan(from first: LogIndex, through last: LogIndex, byteCountMax: Int) throws(LogError) -> LogRead {
-        let contents = table.contents
         guard first > contents.baseIndex else { throw .compacted(firstIndex: contents.baseIndex.next) }
-        guard first <= last, last <= contents.lastIndex else { throw .beyondEnd(lastIndex: contents.lastIndex) }
-        var read = LogRead(byteCountMax: byteCountMax, identity: identity)
+        guard first <= last, last <= durableIndex else { throw .beyondEnd(lastIndex: durableIndex) }
+        var read = LogRead(identity: identity)
         var index = first
         var byteCount = 0
         while index <= last, byteCount < byteCountMax || index == first {
-            if let cached = cache[index] {
-                if index > first, byteCount + cached.payload.count > byteCountMax { break }
-                byteCount += cached.payload.count
-                read.cached.append(cached)
-                index = index.next
-                continue
-            }
-            // The cache holds a tail, so whatever is not in it comes before.
             let segment = table.segment(of: index)
             let start = segment.offset(of: index)
             var offsets: [UInt32] = []
-            while index <= last, segment.holds(index), cache[index] == nil {
+            while index <= last, segment.holds(index) {
                 let end = segment.limit(of: index)
                 // An estimate from above: a record ends before the next begins.
                 if !(offsets.isEmpty && index == first), byteCount + (end - segment.offset(of: index)) > byteCountMax { break }
@@ -50,7 +41,7 @@ extension SegmentedLog {
     }
 }
 
-/// Entries to be read: some from files, then some that the cache had.
+/// Where entries are in the files.
 package struct LogRead: Sendable {
     struct Piece: Sendable {
         var file: any File
@@ -61,20 +52,14 @@ package struct LogRead: Sendable {
         var firstIndex: LogIndex
     }
 
-    let byteCountMax: Int
     let identity: LogIdentity
     var pieces: [Piece] = []
-    var cached: [Entry] = []
 
-    package var needsDisk: Bool { !pieces.isEmpty }
-
-    /// Blocks on the disk if `needsDisk`. A segment that was reused since the plan was made is seen as damage: the caller asks
+    /// Blocks on the disk. A segment that was reused since the plan was made is seen as damage: the caller asks
     /// then whether the log still holds the entries.
     package func perform() throws(LogError) -> [Entry] {
-        guard needsDisk else { return cached }
         var entries: [Entry] = []
         for piece in pieces { try read(piece, into: &entries) }
-        entries.append(contentsOf: cached)
         return entries
     }
 

@@ -74,6 +74,5 @@ extension SegmentedLog {
         if let failure { throw fail(failure) }
         durable = marks
         promisedEnd = max(promisedEnd, marks.end)
-        trimCache()
     }
 }

@@ -19,7 +19,6 @@ package final class SegmentedLog {
     let fileSystem: any FileSystem
 
     var table: LogTable
-    var cache: EntryCache
 
     // Segments that are not in use yet.
     var reserves: [PreparedSegment]
@@ -71,7 +70,6 @@ package final class SegmentedLog {
         self.reserves = reserves
         self.nextReserveNumber = nextReserveNumber
         self.nextSequence = nextSequence
-        cache = EntryCache([], endingAt: table.contents.lastIndex, entryOverheadByteCount: MemoryLayout<Entry>.stride)
         let end = table.segments.last.map { LogPosition(segment: $0.number, offset: UInt64($0.end)) }
         promisedEnd = end ?? LogPosition(segment: 0, offset: 0)
         statedEnd = LogPosition(segment: 0, offset: 0)
@@ -100,13 +98,6 @@ package final class SegmentedLog {
     package var byteCount: UInt64 { table.segments.reduce(0) { $0 + UInt64($1.end) } }
     package var segmentCount: Int { table.segments.count }
     package var reserveCount: Int { reserves.count }
-
-    /// What is not durable stays: it cannot be read from the disk.
-    func trimCache() {
-        cache.trim(
-            countMax: settings.cacheEntryCountMax, byteCountMax: settings.cacheByteCountMax,
-            keepingFrom: durable.lastIndex.next)
-    }
 
     func ensureHealthy() throws(LogError) {
         if let failure { throw .failed(failure) }

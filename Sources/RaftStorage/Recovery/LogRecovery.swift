@@ -327,17 +327,14 @@ extension SegmentedLog {
 
     fileprivate func recovered(_ report: RecoveryReport) throws(LogError) -> RecoveredLog {
         let contents = table.contents
-        let newest = try newestEntries()
-        cache = EntryCache(
-            newest, endingAt: contents.lastIndex, entryOverheadByteCount: cache.entryOverheadByteCount)
         return RecoveredLog(
             hardState: contents.hardState, snapshot: contents.snapshot, baseIndex: contents.baseIndex,
             baseTerm: contents.baseTerm,
             lastIndex: contents.lastIndex, lastTerm: contents.lastTerm, termRuns: contents.termRuns,
-            configurationEntries: contents.configurationEntries, newestEntries: newest, report: report)
+            configurationEntries: contents.configurationEntries, newestEntries: try newestEntries(), report: report)
     }
 
-    /// As many of the last entries as the cache may hold.
+    /// As many of the last entries as the settings ask for.
     private func newestEntries() throws(LogError) -> [Entry] {
         var first = table.contents.lastIndex
         var byteCount = 0
@@ -345,7 +342,7 @@ extension SegmentedLog {
             let segment = table.segment(of: first)
             byteCount += segment.limit(of: first) - segment.offset(of: first) + MemoryLayout<Entry>.stride
             let count = table.contents.lastIndex - first + 1
-            if count > settings.cacheEntryCountMax || byteCount > settings.cacheByteCountMax { break }
+            if count > settings.newestEntryCountMax || byteCount > settings.newestByteCountMax { break }
             first = first.previous
         }
         guard first < table.contents.lastIndex else { return [] }

@@ -13,7 +13,7 @@ package struct RecoveredLog: Sendable {
     package var termRuns: [TermRun]
     /// Entries of type `configurationChange` that the log holds; those up to the snapshot are in its configuration already.
     package var configurationEntries: [Entry]
-    /// The tail of the log, as much as the cache holds.
+    /// The tail of the log, within `LogSettings.newestEntryCountMax` and `newestByteCountMax`.
     package var newestEntries: [Entry]
     package var report: RecoveryReport
 

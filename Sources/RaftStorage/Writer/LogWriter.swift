@@ -113,7 +113,7 @@ package final class LogWriter: Sendable {
         }
     }
 
-    /// As `SegmentedLog.entries`. Blocks on the disk for entries that are not cached, while the log goes on.
+    /// As `SegmentedLog.entries`. Blocks on the disk, while the log goes on.
     package func entries(from first: LogIndex, through last: LogIndex, byteCountMax: Int) throws(LogError) -> [Entry] {
         let read = try log.withLock { log throws(LogError) in
             try log.plan(from: first, through: last, byteCountMax: byteCountMax)

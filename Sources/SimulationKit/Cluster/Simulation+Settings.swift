@@ -81,8 +81,8 @@ extension Simulation {
         log.reserveCountMin = 1
         log.reserveCountMax = 2
         log.retainedByteCountMin = UInt64(random.pick([0, 16 << 10, 64 << 10]))
-        log.cacheEntryCountMax = settings.hasTinyLimits ? random.next(in: 4...32) : 1_024
-        log.cacheByteCountMax = settings.hasTinyLimits ? 4_096 : 1 << 20
+        log.newestEntryCountMax = settings.hasTinyLimits ? random.next(in: 4...32) : 1_024
+        log.newestByteCountMax = settings.hasTinyLimits ? 4_096 : 1 << 20
         return log
     }
 
