@@ -66,7 +66,7 @@ final class LoadConnection: ChannelInboundHandler {
     /// Of the request that has no answer yet.
     private var sentAt: NIODeadline?
 
-    /// A request that has no answer for so long is an error, so that a frozen server does not keep the generator waiting.
+    /// A request whose answer is not complete after so long is an error, so that a frozen server does not keep the generator waiting.
     private static let answerSecondsMax: Int64 = 60
 
     /// - Parameter share: of the interval, before the first request: 0 ..< 1.
@@ -81,11 +81,12 @@ final class LoadConnection: ChannelInboundHandler {
         watch(context)
     }
 
+    /// One timer that sets itself again, because one for each request would cost the generator time.
     private func watch(_ context: ChannelHandlerContext) {
         guard !isFinished else { return }
         let now = NIODeadline.now()
         let deadline = (sentAt ?? now) + .seconds(Self.answerSecondsMax)
-        guard now < deadline else { return fail("no answer in \(Self.answerSecondsMax) seconds", context) }
+        guard now < deadline else { return fail("no complete answer in \(Self.answerSecondsMax) seconds", context) }
         context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.watch(context) }
     }
 
