@@ -158,13 +158,19 @@ package struct RaftCore: Sendable {
 
     // MARK: Effects
 
+    /// The first entry that the applier has not got or, on a leader, that a peer has not acknowledged, even one that is down.
+    private var firstNeeded: LogIndex {
+        guard role == .leader else { return log.handedToApply.next }
+        return peers.indices.reduce(log.handedToApply) { min($0, peers[$1].match) }.next
+    }
+
     /// All that has come up since the last time; nil if nothing has.
     package mutating func takeReady() -> Ready? {
         flushReads()
         flushAppends()
         handOutWrites()
         handOutEntriesToApply()
-        log.trimCache(byteCountMax: settings.cacheByteCountMax)
+        log.trimCache(settings, neededFrom: firstNeeded)
         if softState != shownSoftState {
             shownSoftState = softState
             ready.softState = softState

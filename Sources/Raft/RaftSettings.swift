@@ -32,8 +32,12 @@ package struct RaftSettings: Sendable {
     /// alone.
     package var applyByteCountMax = 4 << 20
     package var unappliedByteCountMax = 16 << 20
-    /// Bytes kept of the newest entries, besides those that are not durable or not committed yet.
+    /// Bytes of the newest entries that stay in memory while a peer or the applier still needs the oldest of them. Entries that are not
+    /// durable or not committed count, but stay beyond it.
     package var cacheByteCountMax = 32 << 20
+    /// The same while nobody needs the oldest: a new leader serves a follower that is a moment behind from these. It is a share of the
+    /// other limit so that the simulator's small caches have both.
+    var spareCacheByteCountMax: Int { cacheByteCountMax / 32 }
     /// Rounds of reads that a leader has under way; further reads wait and share the next one.
     package var readRoundCountMax = 64
     /// What a leader does when a change takes its vote away. The product hands over; scripts for other cores expect the others.

@@ -140,10 +140,13 @@ struct ReplicaLog: Sendable {
         handedToApply = index
     }
 
-    /// Bounds the cache. What is not durable stays, and what is not committed, of which there is little; an applier that lags
-    /// behind the cache has the rest read from the log.
-    mutating func trimCache(byteCountMax: Int) {
-        cache.trim(byteCountMax: byteCountMax, keepingFrom: min(firstUnwritten, min(durable, commit).next))
+    /// Drops the oldest entries of the cache. What is not durable stays, and what is not committed, of which there is little.
+    ///
+    /// - Parameter needed: the first entry that somebody will ask for. One that was dropped is read from the log.
+    mutating func trimCache(_ settings: borrowing RaftSettings, neededFrom needed: LogIndex) {
+        let unstable = min(firstUnwritten, min(durable, commit).next)
+        cache.trim(byteCountMax: settings.cacheByteCountMax, keepingFrom: unstable)
+        cache.trim(byteCountMax: settings.spareCacheByteCountMax, keepingFrom: min(unstable, needed))
     }
 
     /// The oldest membership change behind `floor`.

@@ -9,7 +9,7 @@ final class Segment {
     let number: UInt64
     let path: String
     let byteCount: Int
-    /// Through the cache, for reading.
+    /// Through the page cache, for reading.
     let reader: any File
     /// What is written through: `reader` itself where the file system has no direct files.
     let writer: any File

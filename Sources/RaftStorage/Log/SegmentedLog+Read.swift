@@ -4,8 +4,8 @@ package import Raft
 extension SegmentedLog {
     /// Durable entries from `first` up to `last`, from the disk: as many as fit into `byteCountMax` bytes of records, at least one.
     ///
-    /// - Throws: `.compacted` or `.beyondEnd` when the log does not hold them; `.refused` when the disk gives something else back
-    ///   than was written; `.file` when it gives nothing. A failed read leaves the log usable.
+    /// - Throws: `.compacted` or `.beyondEnd` when the log does not hold them durably; `.refused` when the disk gives something else
+    ///   back than was written; `.file` when it gives nothing. A failed read leaves the log usable.
     package func entries(from first: LogIndex, through last: LogIndex, byteCountMax: Int) throws(LogError) -> [Entry] {
         try plan(from: first, through: last, byteCountMax: byteCountMax).perform()
     }

@@ -157,6 +157,41 @@ struct BoundsTests {
         #expect(alone.handedOut == alone.entries)
     }
 
+    @Test("An applier that lags by less than the cache holds needs no disk")
+    func slightlyLaggingApplier() throws {
+        var alone = try Alone {
+            $0.cacheByteCountMax = 320 * $0.entryOverheadByteCount
+            $0.unappliedByteCountMax = 320
+        }
+        for _ in 0..<100 {
+            _ = try alone.core.propose([UInt8]())
+            alone.drain()
+        }
+        let last = try #require(alone.handedOut.last)
+        #expect(last.index < alone.core.lastIndex + -10 && alone.core.firstCachedIndex == last.index.next)
+    }
+
+    @Test("A leader keeps entries in memory while a follower is missing them, and few once all have them")
+    func cacheFollowsNeed() throws {
+        // Room for 320 empty entries, and for 10 while none lags.
+        var lab = try Lab(voters: 3) { $0.cacheByteCountMax = 320 * $0.entryOverheadByteCount }
+        try lab.elect(1)
+        let missing = lab[1].lastIndex.next
+        for _ in 0..<100 { _ = try lab.act(1) { try $0.propose([UInt8]()) } }
+        try lab.settle(among: [1, 2])
+        let newest = lab[1].lastIndex + -9
+        #expect(lab[1].commit == lab[1].lastIndex && lab[1].firstCachedIndex == missing)
+        #expect(lab[2].firstCachedIndex == newest)
+
+        // The lab has no log to read from: what the follower gets is from memory.
+        for _ in 0..<5 * lab.settings.heartbeatTicks {
+            lab.act(1) { $0.tick() }
+            try lab.settle()
+        }
+        #expect(lab.applied(3) == lab.applied(1))
+        #expect(lab[1].firstCachedIndex == newest)
+    }
+
     // MARK: Answers
 
     @Test("A disk that stands still keeps one answer, however often the leader asks")
