@@ -534,7 +534,7 @@ components:
         last_index: { type: integer, minimum: 0 }
         version: { type: integer, minimum: 0 }
         supported_version: { type: integer, minimum: 0, description: The newest cluster version that the node knows. }
-        digest: { type: string }
+        digest: { type: string, description: Of the state at `applied_index`. Nodes with the same index have the same digest. }
         nodes:
           type: array
           items:

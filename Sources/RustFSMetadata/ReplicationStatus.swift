@@ -1,3 +1,4 @@
+import Metadata
 import ReplicaCore
 import Replication
 
@@ -57,7 +58,7 @@ extension ReplicationStatus {
     init(_ status: RaftNodeStatus) {
         self.init(
             nodeID: status.node, obstacle: status.obstacle, leaderID: status.leader, term: status.term,
-            committedIndex: status.commitIndex, appliedIndex: status.appliedIndex, snapshotIndex: status.load.snapshotIndex,
+            committedIndex: status.commitIndex, appliedIndex: status.applied.index, snapshotIndex: status.load.snapshotIndex,
             logByteCount: status.load.logByteCount, nodes: status.peers.map { Node($0) })
     }
 }

@@ -1,5 +1,6 @@
 import AdminDocuments
 import BodyReplication
+import Metadata
 import Raft
 import ReplicaCore
 import Replication
@@ -9,8 +10,8 @@ extension ClusterStatusDocument {
         self.init(
             clusterId: status.cluster.map { "\($0)" }, nodeId: status.node, state: status.state.rawValue,
             reason: status.obstacle, leaderId: status.leader, term: status.term, commitIndex: status.commitIndex,
-            appliedIndex: status.appliedIndex, lastIndex: status.lastIndex, version: status.version,
-            supportedVersion: status.supportedVersion, digest: status.digest,
+            appliedIndex: status.applied.index, lastIndex: status.lastIndex, version: status.version,
+            supportedVersion: status.supportedVersion, digest: status.applied.digest.hexadecimal,
             nodes: status.peers.map { peer in
                 Node(
                     id: peer.id, address: peer.address, role: peer.role.rawValue, status: peer.status.rawValue,

@@ -437,6 +437,17 @@ def test_output(shared):
     assert run.code == 1 and run.document["code"] == "NoSuchNode" and "NoSuchNode" in run.err
 
 
+def test_the_digest_of_a_status_is_that_of_its_applied_index(own_cluster):
+    """Whoever compares nodes that are being written to must not find a difference that is none."""
+    cluster = started(own_cluster())
+    digests = {}
+    with Load(cluster.nodes, BUCKET, clients=12, large_every=5) as load:
+        while load.count < 6000:
+            for node in cluster.nodes:
+                status = node.status(timeout=30)
+                assert digests.setdefault(status["applied_index"], status["digest"]) == status["digest"], status
+
+
 def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):
     cluster = started(own_cluster())
     node = cluster.node(1)

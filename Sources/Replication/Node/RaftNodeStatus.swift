@@ -1,6 +1,6 @@
 import BodyReplication
 package import KeyValueStore
-import Metadata
+package import Metadata
 import NIOCore
 import PeerTransport
 import Raft
@@ -51,13 +51,12 @@ package struct RaftNodeStatus: Sendable {
     package var leader: UInt64?
     package var term: UInt64
     package var commitIndex: UInt64
-    package var appliedIndex: UInt64
+    /// The state that readers see. Its index and its digest are one value, since the applier goes on while a status is made.
+    package var applied: AppliedRecord
     package var lastIndex: UInt64
     package var version: UInt32
     /// The newest rules that this node knows.
     package var supportedVersion: UInt32
-    /// Of the state at the applied index, in 32 hexadecimal digits.
-    package var digest: String
     /// All members, this one among them, sorted by id; while there is no cluster, the configured nodes.
     package var peers: [Peer]
     /// The operation on the members that is under way, on the leader.
@@ -110,24 +109,24 @@ extension RaftNode {
     private var closedStatus: RaftNodeStatus {
         RaftNodeStatus(
             node: identity.node.rawValue, cluster: nil, state: .stopped, obstacle: "the node is closed", role: .none,
-            leader: nil,
-            term: 0, commitIndex: 0, appliedIndex: 0, lastIndex: 0, version: 0, supportedVersion: 0, digest: "", peers: [],
-            transport: .init())
+            leader: nil, term: 0, commitIndex: 0, applied: AppliedRecord(index: 0, digest: .zero), lastIndex: 0, version: 0,
+            supportedVersion: 0, peers: [], transport: .init())
     }
 
     /// Figures of the key-value store.
     package var storeFigures: [KeyValueStoreStatistic] { applier.store.statistics() }
 
     private func makeStatus(_ bulkTraffic: PeerTransportStatistics?) -> RaftNodeStatus {
+        guard let applied = applier.published else { return closedStatus }
         let core = replica.local.core
         let (state, obstacle) = condition(core)
         return RaftNodeStatus(
             node: identity.node.rawValue, cluster: replica.local.cluster?.rawValue, state: state, obstacle: obstacle,
             role: role(of: identity.node, core), leader: core.leader?.rawValue, term: core.term.rawValue,
-            commitIndex: core.commit.rawValue, appliedIndex: replica.local.applied.rawValue, lastIndex: core.lastIndex.rawValue,
+            commitIndex: core.commit.rawValue, applied: applied, lastIndex: core.lastIndex.rawValue,
             version: replica.local.version.rawValue, supportedVersion: replica.local.settings.version.rawValue,
-            digest: applier.published?.digest.hexadecimal ?? "", peers: peers(core),
-            operation: replica.membershipProgress, transport: transportFigures(bulkTraffic), load: load)
+            peers: peers(core), operation: replica.membershipProgress,
+            transport: transportFigures(bulkTraffic), load: load)
     }
 
     private var load: RaftNodeStatus.Load {

@@ -134,8 +134,8 @@ package final class SnapshotRestorer: Sendable {
         }
         let status = await node.status()
         guard ClusterVersion(status.version) >= .restores else { throw .version(status.version) }
-        guard file.header.index <= status.appliedIndex else {
-            throw .younger(path: path, index: file.header.index, applied: status.appliedIndex)
+        guard file.header.index <= status.applied.index else {
+            throw .younger(path: path, index: file.header.index, applied: status.applied.index)
         }
         let state = try await blocking(threads) { [self] () throws(BackupError) in
             try file.verify { did($0) }
