@@ -1,27 +1,38 @@
 """Compares the server of this checkout with another one, in one run. Started by script/bench, which builds both.
 
-Absolute figures of a shared machine are noise, so the two take turns and only the ratios of each round count.
+The speed of a shared machine changes from second to second. So both servers are loaded during the same seconds, and they take turns
+in slices: while one runs, the other and its load generator are stopped. Only the ratios of each round count.
 """
 
 import argparse
 import contextlib
+import itertools
 import math
 import os
 import pathlib
+import signal
 import statistics
 import sys
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from clusters import Cluster  # noqa: E402
-from figures import BINARIES, load, load_command, run_load, say  # noqa: E402
+from figures import BINARIES, CONNECTIONS, finish_load, load, load_command, say, start_load  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 from users import populate  # noqa: E402
 
 BUCKET = "bench"
 KEYS = 10_000
+# Long beside a request, and short beside the election timeout.
+SLICE_SECONDS = 0.1
+
+
+def put_keys(seconds):
+    """Enough for 80,000 puts a second in half of the time."""
+    return int(40_000 * seconds)
 
 
 class Side:
@@ -45,20 +56,41 @@ class Side:
         self.client.close()
         self.cluster.__exit__()
 
-    def generate(self, kind, number, seconds):
-        """Runs a load: requests, and how many a second."""
-        # Enough keys that a put does not run out of them.
-        options = {"keys": int(40_000 * seconds), "prefix": f"{number}-", "size": 256} if kind == "put" else {"keys": KEYS}
-        if kind == "list":
-            options["connections"] = 16
-        figures = run_load(load_command(kind, self.cluster.s3_ports, seconds=seconds, **options, **self.caller))
-        return figures["all_requests"], figures["requests_per_second"]
+    def command(self, kind, number, seconds, clients):
+        """A load that lasts so long by the clock, and runs for half of that time."""
+        options = {"keys": put_keys(seconds), "prefix": f"{number}-", "size": 256} if kind == "put" else {"keys": KEYS}
+        clients = clients or (16 if kind == "list" else CONNECTIONS)
+        return load_command(kind, self.cluster.s3_ports, clients, seconds=seconds, warm_up=0, **options, **self.caller)
 
-    def measure(self, kind, number, seconds):
-        """Requests a second, and what one costs all nodes in processor time."""
-        before = sum(self.cluster.processor_seconds())
-        requests, rate = self.generate(kind, number, seconds)
-        return rate, (sum(self.cluster.processor_seconds()) - before) / requests
+    def send(self, generator, number):
+        """Signals the nodes and their load generator."""
+        for process in (generator, *self.cluster.processes):
+            process.send_signal(number)
+
+
+def run_round(sides, kind, number, options):
+    """For each of two sides: the requests that it has answered, and what one cost all its nodes in processor time."""
+    # A whole number of turns: wherever a generator's time begins, it runs for exactly half of it.
+    seconds = 2 * SLICE_SECONDS * math.ceil(options.seconds / SLICE_SECONDS)
+    before = {side: sum(side.cluster.processor_seconds()) for side in sides}
+    with contextlib.ExitStack() as stack:
+        generators = {}
+        for side in sides:
+            generators[side] = start_load(side.command(kind, number, seconds, options.clients))
+            stack.callback(generators[side].kill)
+            stack.callback(side.send, generators[side], signal.SIGCONT)
+            side.send(generators[side], signal.SIGSTOP)
+        begin = time.monotonic()
+        for count, side in enumerate(itertools.cycle(sides), 1):
+            side.send(generators[side], signal.SIGCONT)
+            time.sleep(max(0, begin + count * SLICE_SECONDS - time.monotonic()))
+            side.send(generators[side], signal.SIGSTOP)
+            if all(generator.poll() is not None for generator in generators.values()):
+                break
+    requests = {side: finish_load(generators[side])["all_requests"] for side in sides}
+    if kind == "put" and put_keys(seconds) in requests.values():
+        raise RuntimeError("a server has used up the keys before its time was over: raise put_keys")
+    return {side: (requests[side], (sum(side.cluster.processor_seconds()) - before[side]) / requests[side]) for side in sides}
 
 
 def interval(ratios):
@@ -85,6 +117,7 @@ def main():
     parser.add_argument("--only", default="get,put,list,cluster-get,cluster-put", type=lambda text: text.split(","))
     parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--seconds", type=float, default=2)
+    parser.add_argument("--clients", type=int)
     parser.add_argument("--objects", type=int, default=KEYS)
     parser.add_argument("--users", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
@@ -108,7 +141,7 @@ def main():
                 for number in range(options.rounds):
                     # Who begins changes, so that neither always runs after the other.
                     order = (this, other) if number % 2 else (other, this)
-                    found = {side: side.measure(kind, number, options.seconds) for side in order}
+                    found = run_round(order, kind, number, options)
                     rates.append(found[this][0] / found[other][0])
                     costs.append(found[this][1] / found[other][1])
                     say(f"   {prefix}{kind}: requests/s {rates[-1]:.3f}, processor {costs[-1]:.3f}")

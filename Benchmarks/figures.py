@@ -65,12 +65,21 @@ def load_command(kind, ports, connections=CONNECTIONS, **options):
     return command
 
 
+def start_load(command):
+    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+
+
+def finish_load(generator):
+    """Waits for a load generator; its figures."""
+    output = generator.communicate()[0]
+    if generator.returncode or words(output)["errors"]:
+        raise RuntimeError(f"errors under load: {' '.join(generator.args)}: {output}")
+    return words(output)
+
+
 def run_load(command):
     """Runs a load generator; its figures."""
-    result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
-    if result.returncode or words(result.stdout)["errors"]:
-        raise RuntimeError(f"errors under load: {' '.join(command)}: {result.stdout}")
-    return words(result.stdout)
+    return finish_load(start_load(command))
 
 
 def load(kind, *ports, **options):
