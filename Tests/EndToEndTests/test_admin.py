@@ -440,12 +440,20 @@ def test_output(shared):
 def test_the_digest_of_a_status_is_that_of_its_applied_index(own_cluster):
     """Whoever compares nodes that are being written to must not find a difference that is none."""
     cluster = started(own_cluster())
-    digests = {}
-    with Load(cluster.nodes, BUCKET, clients=12, large_every=5) as load:
-        while load.count < 6000:
-            for node in cluster.nodes:
-                status = node.status(timeout=30)
-                assert digests.setdefault(status["applied_index"], status["digest"]) == status["digest"], status
+    digests, shown_by = {}, {}
+
+    def has_compared_enough():
+        for node in cluster.nodes * 20:
+            status = node.status(timeout=30)
+            assert digests.setdefault(status["applied_index"], status["digest"]) == status["digest"], status
+            own = next(member for member in status["nodes"] if member["id"] == node.number)
+            assert own["applied_index"] == status["applied_index"] <= status["commit_index"], status
+            shown_by.setdefault(status["applied_index"], set()).add(node.number)
+        return sum(len(numbers) > 1 for numbers in shown_by.values()) >= 200
+
+    with Load(cluster.nodes, BUCKET, clients=6, large_every=2) as load:
+        wait_until(has_compared_enough, 120, "indexes that several nodes have shown")
+    assert load.failures == [], load.failures[:5]
 
 
 def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):

@@ -120,12 +120,14 @@ extension RaftNode {
         guard let applied = applier.published else { return closedStatus }
         let core = replica.local.core
         let (state, obstacle) = condition(core)
+        // The applier publishes the genesis before the core has heard of it.
+        let (commit, last) = (max(core.commit.rawValue, applied.index), max(core.lastIndex.rawValue, applied.index))
         return RaftNodeStatus(
             node: identity.node.rawValue, cluster: replica.local.cluster?.rawValue, state: state, obstacle: obstacle,
             role: role(of: identity.node, core), leader: core.leader?.rawValue, term: core.term.rawValue,
-            commitIndex: core.commit.rawValue, applied: applied, lastIndex: core.lastIndex.rawValue,
+            commitIndex: commit, applied: applied, lastIndex: last,
             version: replica.local.version.rawValue, supportedVersion: replica.local.settings.version.rawValue,
-            peers: peers(core), operation: replica.membershipProgress,
+            peers: peers(core, applied), operation: replica.membershipProgress,
             transport: transportFigures(bulkTraffic), load: load)
     }
 
@@ -173,7 +175,7 @@ extension RaftNode {
         }
     }
 
-    private func peers(_ core: RaftCore) -> [RaftNodeStatus.Peer] {
+    private func peers(_ core: RaftCore, _ applied: AppliedRecord) -> [RaftNodeStatus.Peer] {
         let now = BootClock.now
         let members = core.configuration.members
         if members.isEmpty {
@@ -190,8 +192,8 @@ extension RaftNode {
                 lagEntries: replica.local.entriesBehind(node), bodies: replica.local.bodyReport(of: node))
             peer.freeByteCount = replica.local.freeByteCount(of: node)
             if node == identity.node {
-                peer.lagMilliseconds = lag.milliseconds(
-                    behind: replica.local.applied.rawValue, last: core.commit.rawValue, at: now)
+                peer.appliedIndex = applied.index
+                peer.lagMilliseconds = lag.milliseconds(behind: applied.index, last: core.commit.rawValue, at: now)
             } else if core.role == .leader, let lagEntries = peer.lagEntries {
                 let last = core.lastIndex.rawValue
                 peer.lagMilliseconds = lag.milliseconds(behind: last - min(last, lagEntries), last: last, at: now)
