@@ -4,7 +4,7 @@ import statistics
 import subprocess
 
 from clusters import Cluster, EtcdCluster
-from figures import ROOT, load, load_command, run_load, say
+from figures import ROOT, load, load_command, require_spare_keys, run_load, say
 from s3_client import S3Client
 
 GRPC_LOAD = ROOT / ".build" / "bench-tools" / "grpc-load"
@@ -103,6 +103,7 @@ def measured(side, command):
     """Runs a generator: its figures, with the CPU in µs that an operation costs each member."""
     before = side.cluster.processor_seconds()
     figures = run_load(command)
+    require_spare_keys(command, figures)
     spent = [after - then for after, then in zip(side.cluster.processor_seconds(), before)]
     figures["cpu_us"] = sum(spent) / len(spent) / figures["all_requests"] * 1e6
     figures["cpu_us_max"] = max(spent) / figures["all_requests"] * 1e6

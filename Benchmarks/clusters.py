@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 import urllib.error
 import urllib.request
@@ -17,6 +18,10 @@ from proxy import Proxy
 
 # Hardly anything here speaks gRPC, and several servers run at once.
 os.environ["RUSTFS_GRPC_ADDRESS"] = "127.0.0.1:0"
+# An exception ends the servers and removes their data; a signal by itself would leave them, even stopped ones.
+for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    if signal.getsignal(ending) != signal.SIG_IGN:
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))
 
 
 def free_ports(count):
@@ -120,10 +125,11 @@ class Cluster(Processes):
 
     binary = BINARIES / "rustfs-metadata"
 
-    def __init__(self, directory, count=3, engine="replicated", raft=None, speaks_grpc=False, **replication):
+    def __init__(self, directory, count=3, engine="replicated", raft=None, speaks_grpc=False, has_users=False, **replication):
         super().__init__(directory, count)
         self.grpc_ports = free_ports(count) if speaks_grpc else None
         self.engine = engine
+        self.has_users = has_users
         self.replication = replication
         self.raft = raft or {}
         ports = free_ports(3 * count)
@@ -140,6 +146,12 @@ class Cluster(Processes):
         ]
         if self.engine == "replicated":
             lines += self.replication_lines(member)
+        if self.has_users:
+            key = self.directory / "master.key"
+            if not key.exists():
+                key.touch(0o600)
+                key.write_text(os.urandom(32).hex())
+            lines += ["encryption:", f'  master_key_file: "{key}"']
         path.write_text("\n".join(lines) + "\n")
         command = [str(self.binary), "--config", str(path)]
         if self.grpc_ports:

@@ -2,6 +2,8 @@
 
 The speed of a shared machine changes from second to second. So both servers are loaded during the same seconds, and they take turns
 in slices: while one runs, the other and its load generator are stopped. Only the ratios of each round count.
+
+Clocks and the disk go on while a server is stopped. So this favors a build that waits for timers, by up to one wait in each slice.
 """
 
 import argparse
@@ -20,45 +22,37 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from clusters import Cluster  # noqa: E402
-from figures import BINARIES, CONNECTIONS, finish_load, load, load_command, say, start_load  # noqa: E402
+from figures import BINARIES, CONNECTIONS, finish_load, load, load_command, require_spare_keys, say, start_load  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 from users import populate  # noqa: E402
 
 BUCKET = "bench"
 KEYS = 10_000
+PARTS = ["get", "put", "list", "cluster-get", "cluster-put", "cluster-list"]
+# With fewer, not even the smallest and the largest ratio enclose the median with a probability of 95 %.
+ROUNDS_MIN = 6
 # Long beside a request, and short beside the election timeout.
 SLICE_SECONDS = 0.1
-
-
-def put_keys(seconds):
-    """Enough for 80,000 puts a second in half of the time."""
-    return int(40_000 * seconds)
 
 
 class Side:
     """One build: a node without a cluster, or three nodes."""
 
-    def __init__(self, directory, binary, nodes, objects):
-        self.objects = objects
-        # Options of the load generator; none: it is the root user.
-        self.caller = {}
-        self.cluster = Cluster(directory, count=nodes, engine="replicated" if nodes > 1 else "local")
+    def __init__(self, stack, directory, binary, nodes, objects, has_users):
+        """Starts and fills it; `stack` ends it."""
+        self.cluster = Cluster(directory, count=nodes, engine="replicated" if nodes > 1 else "local", has_users=has_users)
         self.cluster.binary = binary
-
-    def __enter__(self):
-        self.cluster.__enter__()
-        self.client = S3Client(("127.0.0.1", self.cluster.s3_ports[0]))
-        self.client.create_bucket(BUCKET)
-        load("put", *self.cluster.s3_ports, keys=self.objects, seconds=600)
-        return self
-
-    def __exit__(self, *_):
-        self.client.close()
-        self.cluster.__exit__()
+        stack.enter_context(self.cluster)
+        client = stack.enter_context(contextlib.closing(S3Client(("127.0.0.1", self.cluster.s3_ports[0]))))
+        client.create_bucket(BUCKET)
+        load("put", *self.cluster.s3_ports, keys=objects, seconds=600)
+        # Options of the load generator; none: it is the root user.
+        self.caller = populate(self.cluster, client, BUCKET) if has_users else {}
 
     def command(self, kind, number, seconds, clients):
         """A load that lasts so long by the clock, and runs for half of that time."""
-        options = {"keys": put_keys(seconds), "prefix": f"{number}-", "size": 256} if kind == "put" else {"keys": KEYS}
+        # Keys for 80,000 puts a second.
+        options = {"keys": int(40_000 * seconds), "prefix": f"{number}-", "size": 256} if kind == "put" else {"keys": KEYS}
         clients = clients or (16 if kind == "list" else CONNECTIONS)
         return load_command(kind, self.cluster.s3_ports, clients, seconds=seconds, warm_up=0, **options, **self.caller)
 
@@ -87,14 +81,17 @@ def run_round(sides, kind, number, options):
             side.send(generators[side], signal.SIGSTOP)
             if all(generator.poll() is not None for generator in generators.values()):
                 break
-    requests = {side: finish_load(generators[side])["all_requests"] for side in sides}
-    if kind == "put" and put_keys(seconds) in requests.values():
-        raise RuntimeError("a server has used up the keys before its time was over: raise put_keys")
-    return {side: (requests[side], (sum(side.cluster.processor_seconds()) - before[side]) / requests[side]) for side in sides}
+    found = {}
+    for side, generator in generators.items():
+        figures = finish_load(generator)
+        require_spare_keys(generator.args, figures)
+        requests = figures["all_requests"]
+        found[side] = requests, (sum(side.cluster.processor_seconds()) - before[side]) / requests
+    return found
 
 
 def interval(ratios):
-    """Where the median of such ratios lies, with a probability of at least 95 % where there are six or more."""
+    """Where the median of such ratios lies, with a probability of at least 95 % where there are `ROUNDS_MIN` or more."""
     ordered, count = sorted(ratios), len(ratios)
     outside, skipped = 0.5**count, 0
     while skipped + 1 < count / 2 and outside + math.comb(count, skipped + 1) * 0.5**count <= 0.025:
@@ -105,7 +102,7 @@ def interval(ratios):
 
 def verdict(ratios, more_is_better):
     low, high = interval(ratios)
-    if low <= 1 <= high:
+    if len(ratios) < ROUNDS_MIN or low <= 1 <= high:
         return "undecided"
     return "better" if (low > 1) == more_is_better else "worse"
 
@@ -122,6 +119,11 @@ def main():
     parser.add_argument("--users", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
     options = parser.parse_args()
+    if not set(options.only) <= set(PARTS):
+        parser.error(f"--only takes {', '.join(PARTS)}")
+    for name in ("rounds", "seconds", "clients"):
+        if getattr(options, name) is not None and not 0 < getattr(options, name) < math.inf:
+            parser.error(f"--{name} must be a positive number")
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
     rows = []
     for nodes, prefix in ((1, ""), (3, "cluster-")):
@@ -129,13 +131,9 @@ def main():
         if not kinds:
             continue
         with contextlib.ExitStack() as stack:
-            binaries = BINARIES / "rustfs-metadata", options.binary.resolve()
-            this, other = (
-                stack.enter_context(Side(pathlib.Path(options.directory) / name, binary, nodes, max(KEYS, options.objects)))
-                for name, binary in zip(("this", "other"), binaries)
-            )
-            if options.users:
-                this.caller = populate(this.cluster, this.client, BUCKET)
+            directory, objects = pathlib.Path(options.directory), max(KEYS, options.objects)
+            this = Side(stack, directory / "this", BINARIES / "rustfs-metadata", nodes, objects, has_users=options.users)
+            other = Side(stack, directory / "other", options.binary.resolve(), nodes, objects, has_users=False)
             for kind in kinds:
                 rates, costs = [], []
                 for number in range(options.rounds):
@@ -146,7 +144,7 @@ def main():
                     costs.append(found[this][1] / found[other][1])
                     say(f"   {prefix}{kind}: requests/s {rates[-1]:.3f}, processor {costs[-1]:.3f}")
                 rows += [(prefix + kind, "requests/s", rates, True), (prefix + kind, "processor a request", costs, False)]
-    print(f"This checkout, of {options.name}: median of {options.rounds} rounds [where it lies]")
+    print(f"This checkout divided by {options.name}: median of {options.rounds} rounds [its confidence interval of 95 %]")
     for kind, what, ratios, more_is_better in rows:
         low, high = interval(ratios)
         print(

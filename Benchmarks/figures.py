@@ -71,7 +71,10 @@ def start_load(command):
 
 def finish_load(generator):
     """Waits for a load generator; its figures."""
-    output = generator.communicate()[0]
+    try:
+        output = generator.communicate()[0]
+    finally:
+        generator.kill()
     if generator.returncode or words(output)["errors"]:
         raise RuntimeError(f"errors under load: {' '.join(generator.args)}: {output}")
     return words(output)
@@ -80,6 +83,12 @@ def finish_load(generator):
 def run_load(command):
     """Runs a load generator; its figures."""
     return finish_load(start_load(command))
+
+
+def require_spare_keys(command, figures):
+    """For a load that is to last its time: s3-load's put ends with its last key."""
+    if command[1] == "put" and figures["all_requests"] == int(command[command.index("--keys") + 1]):
+        raise RuntimeError(f"the keys were used up before the time was over: {' '.join(command)}")
 
 
 def load(kind, *ports, **options):

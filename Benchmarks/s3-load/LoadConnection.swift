@@ -151,6 +151,7 @@ final class LoadConnection: ChannelInboundHandler {
     }
 
     private func fail(_ reason: String, _ context: ChannelHandlerContext) {
+        guard !isFinished else { return }
         figures.errors[reason, default: 0] += 1
         finish(context)
     }

@@ -35,7 +35,8 @@ struct S3Load: AsyncParsableCommand {
     @Option var bucket = "bench"
     @Option(help: "Keys are PREFIX0, PREFIX1, …") var prefix = "key-"
     @Option(help: "Keys in each folder: PREFIX0/0, PREFIX0/1, …, PREFIX1/0, …; 0 for keys without folders.") var folderSize = 0
-    @Option(help: "Distinct keys; put ends after the last one.") var keys = 10_000
+    @Option(help: "Distinct keys; put ends after the last one. Their requests are signed before the first is sent.") var keys =
+        10_000
     @Option(help: "How often get and head go over the keys; 0: until the time is over.") var passes = 0
     @Option(help: "Bytes of each body that put sends.") var size = 1024
     @Option var accessKey = "rustfsadmin"
