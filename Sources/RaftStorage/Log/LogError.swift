@@ -29,7 +29,7 @@ package enum LogError: Error, Sendable, CustomStringConvertible {
         case .entryTooLarge(let index, let count, let max):
             "entry \(index) has \(count) bytes, more than the \(max) of a segment"
         case .compacted(let first): "the log begins at \(first)"
-        case .beyondEnd(let last): "the log ends at \(last)"
+        case .beyondEnd(let last): "the log is durable up to \(last)"
         case .closed: "the log is closed"
         }
     }

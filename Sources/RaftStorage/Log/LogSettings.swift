@@ -9,6 +9,7 @@ package struct LogSettings: Sendable {
     /// This much of the log stays behind a snapshot, for followers that are a little behind.
     package var retainedByteCountMin: UInt64 = 64 << 20
     /// Recovery reads so many of the newest entries, for the cache of the Raft core. The log itself keeps none in memory.
+    /// More bytes than `RaftSettings.cacheByteCountMax` are of no use.
     package var newestEntryCountMax = 65_536
     package var newestByteCountMax = 32 << 20
 

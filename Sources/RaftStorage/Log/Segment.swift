@@ -9,7 +9,7 @@ final class Segment {
     let number: UInt64
     let path: String
     let byteCount: Int
-    /// Through the page cache, for reading.
+    /// Through the page cache, for reading. Linux drops the cached pages of a range when a direct write to it ends (decision 0007).
     let reader: any File
     /// What is written through: `reader` itself where the file system has no direct files.
     let writer: any File
