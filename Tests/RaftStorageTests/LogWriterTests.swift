@@ -129,7 +129,7 @@ import Testing
         try writer.submit(LogBatch(hardState: state(1), entries: [entry(1, [UInt8](repeating: 1, count: 6_000))]), token: 1)
         try writer.submit(LogBatch(entries: [entry(2, [UInt8](repeating: 1, count: 6_000))]), token: 2)
         events.wait { $0.failure != nil }
-        // The batches may be durable or not: the files' thread looks for work when it starts, which may be during their write.
+        #expect(events.tokens.last == 2)
         guard case .failed(let cause) = events.failure else {
             Issue.record("\(String(describing: events.failure))")
             return

@@ -64,7 +64,7 @@ package final class LogWriter: Sendable {
     private let onEvent: @Sendable (Event) -> Void
     private let onRound: @Sendable (Round) -> Void
     private let queue = Monitor(Queue())
-    private let maintenance = Monitor(Maintenance())
+    private let maintenance: Monitor<Maintenance>
     /// Counts what the second thread has done, for a log thread that waits for space.
     private let reserveChanges = Monitor(0)
     private let threads = Mutex<[PlainThread]>([])
@@ -77,6 +77,7 @@ package final class LogWriter: Sendable {
         _ log: sending SegmentedLog, limits: Limits = Limits(), onRound: @escaping @Sendable (Round) -> Void = { _ in },
         onEvent: @escaping @Sendable (Event) -> Void
     ) throws(ThreadError) {
+        maintenance = Monitor(Maintenance(isWanted: log.needsMaintenance))
         self.log = Mutex(log)
         self.limits = limits
         self.onEvent = onEvent
@@ -267,7 +268,6 @@ package final class LogWriter: Sendable {
     private func wantMaintenance() { maintenance.change { $0.isWanted = true } }
 
     private func maintain() {
-        wantMaintenance()
         var isFull = false
         while true {
             let isClosed = maintenance.wait(
