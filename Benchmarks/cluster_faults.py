@@ -2,13 +2,12 @@
 
 import signal
 import statistics
-import subprocess
 import threading
 import time
 
 from cluster_rates import BUCKET, SIZE, create_bucket
 from clusters import Cluster, ProxiedCluster, wait_until
-from figures import MIB, load, load_command, run_load, say, words
+from figures import MIB, load, load_command, run_load, say, start_load, words
 from s3_client import S3Client
 
 SHARE = 0.4
@@ -35,7 +34,7 @@ class OpenLoad:
         self.figures = None
 
     def __enter__(self):
-        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, text=True)
+        self.process = start_load(self.command)
         # It signs its requests first.
         time.sleep(1)
         return self
