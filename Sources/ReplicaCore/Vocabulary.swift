@@ -68,8 +68,14 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let renaming = ClusterVersion(7)
     /// Members tell each other how much space their disks have left.
     package static let freeSpace = ClusterVersion(8)
+    /// Members tell each other what is wrong with them, and what their clocks say.
+    package static let healthReports = ClusterVersion(9)
+    /// The clocks of a majority bound the time of every operation.
+    package static let boundedTime = ClusterVersion(9)
+    /// Members compute their digests anew from their records when the leader asks, and a damaged one is sent a snapshot.
+    package static let deepVerification = ClusterVersion(9)
     /// What this build knows.
-    package static let newest = ClusterVersion.freeSpace
+    package static let newest = ClusterVersion(9)
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 
