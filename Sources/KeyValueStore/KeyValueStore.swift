@@ -51,8 +51,15 @@ package struct ColumnFamily: Hashable, Sendable {
     /// Keys that begin with the same bytes, so many of them, are written close to one another mostly: a write need not look for its place
     /// from the start (RocksDB: insert hints of memtables, some 200 bytes for each such beginning). 0: they are not.
     package let hintPrefixByteCount: Int
+    /// Transactions may delete ranges of it. Once true of a stored family, it must stay so: cursors of the others ignore such deletions.
+    package let deletesRanges: Bool
 
-    package init(index: Int, name: String, holdsLargeValues: Bool = false, hintPrefixByteCount: Int = 0) {
+    /// - Precondition: not both insert hints and deleted ranges. Debian's RocksDB would damage its memtable (facebook/rocksdb#12558).
+    package init(
+        index: Int, name: String, holdsLargeValues: Bool = false, hintPrefixByteCount: Int = 0, deletesRanges: Bool = false
+    ) {
+        precondition(!deletesRanges || hintPrefixByteCount == 0, "ranges are deleted in a family with insert hints")
+        self.deletesRanges = deletesRanges
         self.index = index
         self.name = name
         self.holdsLargeValues = holdsLargeValues
@@ -83,7 +90,7 @@ package protocol KeyValueReader {
     ///
     /// It shows the state of the moment when it was made: a cursor of a transaction shows the writes gathered so far, not
     /// the later ones.
-    /// - Throws: `.closed`, `.invalidArgument` for an unknown column family.
+    /// - Throws: `.closed`, `.invalidArgument` for an unknown column family; `.incomplete` if it cannot be had from memory.
     func makeCursor(
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?, tier: ReadTier
     ) throws(KeyValueStoreError) -> Cursor
@@ -137,7 +144,7 @@ package protocol KeyValueTransaction: AnyObject, KeyValueReader {
     func delete(_ key: [UInt8], in family: ColumnFamily)
     /// Deletes what the store has in `lowerBound ..< upperBound` when the transaction is committed, but not what the transaction writes there.
     /// It does not see that when it reads.
-    /// - Precondition: the family has no insert hints. Debian's RocksDB would damage its memtable (facebook/rocksdb#12558).
+    /// - Precondition: `family.deletesRanges`.
     func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily)
     /// All that is gathered so far, to come back to. Its time depends only on the writes since the last one.
     var savepoint: TransactionSavepoint { get }

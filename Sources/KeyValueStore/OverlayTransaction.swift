@@ -31,7 +31,7 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     }
 
     package func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily) {
-        precondition(family.hintPrefixByteCount == 0, "a range is deleted in a family with insert hints")
+        precondition(family.deletesRanges, "a range is deleted in a family that is not made for it")
         overlay.deletedRanges.append(TransactionOverlay.DeletedRange(family: family, lowerBound, upperBound))
     }
 

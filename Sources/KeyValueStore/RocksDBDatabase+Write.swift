@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBLogger
 
 extension RocksDBDatabase {
     /// Commits the writes atomically. The caller excludes other writers.
@@ -28,7 +29,7 @@ extension RocksDBDatabase {
         if synced && !usesWriteAheadLog { try flush() }
     }
 
-    private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool = true) throws(KeyValueStoreError) {
+    private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
         Self.disablePerformanceCounters()
         let options = unsafe rocksdb_writeoptions_create()
         defer { unsafe rocksdb_writeoptions_destroy(options) }
@@ -38,50 +39,25 @@ extension RocksDBDatabase {
         try unsafe checkingRocksDB(path: path) { unsafe rocksdb_write(handle, options, batch, $0) }
     }
 
-    /// Writes all memtables to files. The caller excludes writers.
-    func flush() throws(KeyValueStoreError) {
-        // With a log, the order in which the families reach their files does not matter: a crash replays the rest.
-        if usesWriteAheadLog { try flushFamilies() } else { try flushAtomically() }
-    }
-
-    private func flushFamilies() throws(KeyValueStoreError) {
-        let options = unsafe rocksdb_flushoptions_create()
-        defer { unsafe rocksdb_flushoptions_destroy(options) }
-        unsafe rocksdb_flushoptions_set_wait(options, 1)
-        for index in unsafe families.indices {
-            let family = unsafe families[index]
-            try unsafe checkingRocksDB(path: path) { unsafe rocksdb_flush_cf(handle, options, family, $0) }
-        }
-    }
-
-    /// Writes all families' memtables to files as one change of the manifest.
+    /// Writes all memtables to files. Without a write-ahead log that is one change of the manifest, whatever is written meanwhile.
     ///
-    /// RocksDB 7.8's C interface flushes one family only. A manual compaction over all keys of any family, under
-    /// `atomic_flush`, first flushes all of them together; the default family is empty, so the compaction itself does
-    /// nothing. That call reports no failure: empty memtables are the proof of success.
-    private func flushAtomically() throws(KeyValueStoreError) {
-        let options = unsafe rocksdb_compactoptions_create()
-        defer { unsafe rocksdb_compactoptions_destroy(options) }
-        // Not exclusive: else it would wait for compactions that are running.
-        unsafe rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0)
-        unsafe rocksdb_compact_range_cf_opt(handle, defaultFamily, options, nil, 0, nil, 0)
-        let unflushed = unsafe families.reduce(UInt64(0)) { count, family in
-            unsafe count + property("rocksdb.num-entries-active-mem-table", of: family)
-                + property("rocksdb.num-entries-imm-mem-tables", of: family)
-        }
-        guard unflushed > 0 else { return }
-        // A write, even an empty one, is answered with the background error that stopped the flush.
-        let empty = unsafe rocksdb_writebatch_create()
-        defer { unsafe rocksdb_writebatch_destroy(empty) }
-        try unsafe write(empty, synced: false)
-        throw KeyValueStoreError(.ioError, "RocksDB did not flush \(unflushed) records of the store at \(path)")
+    /// No other call may make RocksDB flush beside writes then. For a checkpoint or a compaction of a range, RocksDB before 8.1 picks
+    /// the families that are not empty, lets writes go on, and flushes only those: a later commit is torn (facebook/rocksdb#11148).
+    /// This call names all families, and RocksDB looks at them while writes wait.
+    func flush(mayStallWrites: Bool = false) throws(KeyValueStoreError) {
+        let all: [OpaquePointer?] = unsafe families
+        try unsafe checkingRocksDB(path: path) { unsafe crocksdb_flush(handle, all, all.count, mayStallWrites, $0) }
     }
 
     /// Copies the committed state to `target`, which must not exist while its parent must.
     func createCheckpoint(at target: String) throws(KeyValueStoreError) {
+        // RocksDB flushes first if its log has this size. Without a log it must not, and the files of any moment are one state.
+        let logByteCountForFlush: UInt64 = usesWriteAheadLog ? 0 : .max
+        if !usesWriteAheadLog, access == .all { try flush() }
         let checkpoint = try unsafe checkingRocksDB(path: path) { unsafe rocksdb_checkpoint_object_create(handle, $0) }
         defer { unsafe rocksdb_checkpoint_object_destroy(checkpoint) }
-        // A log size of 0: flush first, so that the checkpoint needs no log.
-        try unsafe checkingRocksDB(path: target) { unsafe rocksdb_checkpoint_create(checkpoint, target, 0, $0) }
+        try unsafe checkingRocksDB(path: target) {
+            unsafe rocksdb_checkpoint_create(checkpoint, target, logByteCountForFlush, $0)
+        }
     }
 }

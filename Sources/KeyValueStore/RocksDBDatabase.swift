@@ -6,10 +6,15 @@ import Synchronization
 /// Store, snapshots and cursors each hold a reference, so none can outlive the database that it points into.
 ///
 /// `@unchecked Sendable`: RocksDB's database, column family and cache objects may be used by any thread at once, the
-/// option objects are not changed after `init`, and `isClosed` is atomic.
+/// option objects are not changed after `init`, `isClosed` is atomic and `writer` is a lock.
 ///
 /// `@safe`: what the pointers point to lives as long as this object, which each user of them holds; their uses are marked.
 @safe final class RocksDBDatabase: @unchecked Sendable {
+    struct Writer: ~Copyable {
+        /// Why the store is read-only.
+        var failure: KeyValueStoreError?
+    }
+
     let path: String
     let handle: OpaquePointer
     /// RocksDB's mandatory family. It stays empty.
@@ -18,6 +23,8 @@ import Synchronization
     let families: [OpaquePointer]
     let usesWriteAheadLog: Bool
     let access: RocksDBAccess
+    /// Held during a write.
+    let writer = Mutex(Writer())
     /// Called when the files are no longer in use.
     private let onClosed: (@Sendable () -> Void)?
     private let native: RocksDBNativeOptions
@@ -38,7 +45,7 @@ import Synchronization
         let isNew = !RocksDBDirectory.exists(at: path)
         if isNew, access == .all { RocksDBDirectory.make(path) }
         let all = [ColumnFamily(index: 0, name: Self.defaultFamilyName)] + families
-        let native = RocksDBNativeOptions(options, families: all)
+        let native = RocksDBNativeOptions(options, families: all, access: access)
         var handles = unsafe [OpaquePointer?](repeating: nil, count: all.count)
         let handle = try unsafe Self.open(path: path, families: all, native: native, access: access, handles: &handles)
         let opened = unsafe handles.compactMap { unsafe $0 }
@@ -64,6 +71,8 @@ import Synchronization
     /// to files first. Blocking. The files stay locked until the last reference goes.
     func close() {
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
+        // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever. The Raft log has what is lost.
+        if !usesWriteAheadLog, access == .all { try? flush(mayStallWrites: true) }
         unsafe rocksdb_cancel_all_background_work(handle, 1)
     }
 

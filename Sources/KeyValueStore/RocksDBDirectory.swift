@@ -57,6 +57,13 @@ enum RocksDBDirectory {
         return message.contains("CURRENT") ? "\(path)/CURRENT" : nil
     }
 
+    /// What the file system has left; a great deal where it does not say.
+    static func freeByteCount(at path: String) -> Int {
+        var status = statvfs()
+        guard unsafe statvfs(path, &status) == 0, status.f_blocks > 0 else { return .max }
+        return Int(clamping: UInt64(status.f_bavail) &* UInt64(status.f_frsize))
+    }
+
     static func size(of path: String) -> Int? {
         var status = stat()
         return unsafe stat(path, &status) == 0 ? Int(status.st_size) : nil

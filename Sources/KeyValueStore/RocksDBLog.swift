@@ -53,6 +53,9 @@ final class RocksDBLog: Sendable {
         while let last = unsafe bytes.last, last == UInt8(ascii: "\n") || last == UInt8(ascii: " ") {
             unsafe bytes.removeLast()
         }
-        unsafe take(RocksDBLogLine(level: level, message: String(decoding: bytes, as: UTF8.self)))
+        let message = unsafe String(decoding: bytes, as: UTF8.self)
+        // Each checkpoint pauses the deletion of files twice over, and RocksDB warns of that.
+        guard !message.contains("] File Deletions ") else { return }
+        take(RocksDBLogLine(level: level, message: message))
     }
 }

@@ -1,4 +1,6 @@
 import CRocksDB
+import CRocksDBLogger
+import Glibc
 
 /// RocksDB's option objects for one store. They outlive the open call because statistics read the cache.
 ///
@@ -9,12 +11,13 @@ import CRocksDB
     let families: [OpaquePointer]
     let blockCache: OpaquePointer
 
-    init(_ options: RocksDBOptions, families: [ColumnFamily]) {
+    init(_ options: RocksDBOptions, families: [ColumnFamily], access: RocksDBAccess) {
         let blockCache = unsafe rocksdb_cache_create_lru(options.blockCacheBytes).unsafelyUnwrapped
         let database = unsafe rocksdb_options_create().unsafelyUnwrapped
         unsafe self.blockCache = blockCache
         unsafe self.database = database
         unsafe Self.configureDatabase(database, options)
+        unsafe Self.configureOpenFiles(database, options, access: access)
         unsafe Self.configureTables(database, options, blockCache: blockCache)
         unsafe self.families = families.map { family in
             let copy = unsafe rocksdb_options_create_copy(database).unsafelyUnwrapped
@@ -44,7 +47,8 @@ import CRocksDB
         unsafe rocksdb_options_set_memtable_prefix_bloom_size_ratio(native, options.memtableBloomRatio)
         unsafe rocksdb_options_set_memtable_whole_key_filtering(native, 1)
         unsafe rocksdb_options_set_max_background_jobs(native, CInt(clamping: options.backgroundJobs))
-        unsafe rocksdb_options_set_max_open_files(native, CInt(clamping: options.openFilesMax))
+        unsafe rocksdb_options_set_target_file_size_base(native, options.tableFileBytes)
+        unsafe crocksdb_make_write_errors_final(native)
         // Readers on event loops release iterators and snapshots: deleting what those held is left to background threads.
         unsafe rocksdb_options_set_avoid_unnecessary_blocking_io(native, 1)
         unsafe rocksdb_options_set_bytes_per_sync(native, 1 << 20)
@@ -53,6 +57,14 @@ import CRocksDB
         unsafe RocksDBLog.install(options.log, in: native)
         unsafe rocksdb_options_set_stats_dump_period_sec(native, 0)
         unsafe rocksdb_options_set_stats_persist_period_sec(native, 0)
+    }
+
+    private static func configureOpenFiles(_ native: OpaquePointer, _ options: RocksDBOptions, access: RocksDBAccess) {
+        let limit = sysconf(CInt(_SC_OPEN_MAX))
+        let count = options.openFileCount(descriptorCountMax: limit > 0 ? limit : .max, isReadOnly: access == .reading)
+        unsafe rocksdb_options_set_max_open_files(native, CInt(clamping: count))
+        // RocksDB rounds the number up for each shard of its cache of open files, of which it has 64 otherwise.
+        if count < 512 { unsafe rocksdb_options_set_table_cache_numshardbits(native, 2) }
     }
 
     private static func configureTables(
@@ -92,6 +104,8 @@ import CRocksDB
         unsafe rocksdb_options_set_min_blob_size(native, options.blobBytesMin)
         unsafe rocksdb_options_set_blob_file_size(native, 64 << 20)
         unsafe rocksdb_options_set_enable_blob_gc(native, 1)
+        // By default every compaction moves the blobs of the oldest quarter of the files, garbage or not. `RocksDBReclaimer` says when to.
+        unsafe rocksdb_options_set_blob_gc_age_cutoff(native, 0)
         // Without a cache for them, a `.memory` read could never return a large value.
         unsafe rocksdb_options_set_blob_cache(native, blockCache)
     }

@@ -17,9 +17,15 @@ package struct RocksDBOptions: Sendable {
     package var writeAheadLogBytesMax: UInt64 = 192 << 20
     /// Values of this size or more go to blob files, in families that hold large values, in bytes.
     package var blobBytesMin: UInt64 = 4 << 10
-    /// Table files kept open. Each costs a descriptor and a little memory; beyond it, they are opened again when read,
-    /// and a `.memory` read of one that is not open is `.incomplete`.
+    /// Compactions cut their output into table files of about this size, in bytes.
+    package var tableFileBytes: UInt64 = 64 << 20
+    /// Table and blob files kept open, at most; fewer where the process may open few. Each costs a descriptor and a little memory;
+    /// beyond it, they are opened again when read, and a `.memory` read of one that is not open is `.incomplete`.
     package var openFilesMax = 512
+    /// The free space below which the engine refuses writes, in bytes. Below twice as much, the store reclaims space at a higher cost.
+    package var reservedBytes = 256 << 20
+    /// Between two looks for space that can be reclaimed.
+    package var reclaimLookMilliseconds = 2000
     /// Flushes and compactions that run at once.
     package var backgroundJobs = 2
     package var bloomBitsPerKey = 10.0
@@ -31,4 +37,12 @@ package struct RocksDBOptions: Sendable {
     package var log: (@Sendable (RocksDBLogLine) -> Void)?
 
     package init() {}
+
+    /// How many files a store keeps open in a process that may open `descriptorCountMax`.
+    ///
+    /// All stores together stay within a quarter of those: the live one takes an eighth, and the rest is for its logs and compactions
+    /// and for the checkpoints that a snapshot, a backup and a check may be reading at the same time.
+    package func openFileCount(descriptorCountMax: Int, isReadOnly: Bool) -> Int {
+        min(openFilesMax, descriptorCountMax / (isReadOnly ? 48 : 8))
+    }
 }

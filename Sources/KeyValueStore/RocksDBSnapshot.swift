@@ -64,9 +64,14 @@ import CRocksDB
         guard let database else { throw .storeIsClosed }
         let familyHandle = try unsafe database.family(family)
         RocksDBDatabase.disablePerformanceCounters()
-        return unsafe RocksDBCursor(
-            database, family: familyHandle, readOptions: Self.makeReadOptions(tier, snapshot: snapshot),
-            from: lowerBound, to: upperBound)
+        // An iterator of RocksDB before 8.7 that heeds deleted ranges drops the error when it cannot read the next table of a level,
+        // and goes on without the rest of that level (facebook/rocksdb#11782). From memory, a block that is not cached is such an error.
+        if family.deletesRanges, tier == .memory {
+            throw KeyValueStoreError(.incomplete, "the family \(family.name) is not scanned from memory")
+        }
+        let options = unsafe Self.makeReadOptions(tier, snapshot: snapshot)
+        unsafe rocksdb_readoptions_set_ignore_range_deletions(options, family.deletesRanges ? 0 : 1)
+        return unsafe RocksDBCursor(database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound)
     }
 
     private static func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer?) -> OpaquePointer {

@@ -12,22 +12,19 @@ import Synchronization
 ///   commit (which flushes) or orderly `close()`.
 ///
 /// A failed write makes the store read-only: it is unknown how much of it reached the disk, so every later write throws
-/// the same error until the store is opened anew. Reads go on.
+/// the same error until the store is opened anew. So does a failed flush in the background. Reads go on.
+///
+/// The space of deleted records comes back without further writes (`ReclaimPolicy`).
 ///
 /// Any thread may call any method. `flush`, `createCheckpoint`, `close` and the commit of an ordinary transaction block, and have no place on
 /// event loops; commits and flushes exclude each other.
 package final class RocksDBStore: KeyValueStore {
-    private struct Writer: ~Copyable {
-        /// Why the store is read-only.
-        var failure: KeyValueStoreError?
-    }
-
     package let path: String
     private let familyCount: Int
     /// `nil` once closed. Held for no longer than it takes to copy the reference.
     private let database: Mutex<RocksDBDatabase?>
-    /// Held during a write.
-    private let writer = Mutex(Writer())
+    /// `nil` in a store that is open for reading.
+    private let reclaimer: RocksDBReclaimer?
 
     /// Opens the store at `path`, or makes it (the parent directory must exist).
     /// - Parameter families: in the order of their indexes; those that the store does not have yet are created, and one that
@@ -42,8 +39,9 @@ package final class RocksDBStore: KeyValueStore {
     ) throws(KeyValueStoreError) {
         self.path = path
         self.familyCount = families.count
-        database = Mutex(
-            try RocksDBDatabase(path: path, families: families, options: options, access: .all, onClosed: onClosed))
+        let opened = try RocksDBDatabase(path: path, families: families, options: options, access: .all, onClosed: onClosed)
+        reclaimer = RocksDBReclaimer(opened, familyCount: families.count, options: options)
+        database = Mutex(opened)
     }
 
     /// Opens the store at `path` for reading: nothing in its directory changes, and no other process is kept out, so that none must be
@@ -55,7 +53,10 @@ package final class RocksDBStore: KeyValueStore {
         self.familyCount = families.count
         database = Mutex(
             try RocksDBDatabase(path: path, families: families, options: options, access: .reading, onClosed: nil))
+        reclaimer = nil
     }
+
+    deinit { reclaimer?.stop() }
 
     package func makeSnapshot() -> RocksDBSnapshot {
         RocksDBSnapshot(currentDatabase, pinned: true)
@@ -91,7 +92,8 @@ package final class RocksDBStore: KeyValueStore {
     }
 
     package func statistics() -> [KeyValueStoreStatistic] {
-        currentDatabase?.statistics() ?? []
+        guard let database = currentDatabase else { return [] }
+        return database.statistics() + (reclaimer?.statistics ?? [])
     }
 
     /// Waits for a write that is under way and for background work. The files stay locked until the snapshots, cursors and
@@ -102,7 +104,8 @@ package final class RocksDBStore: KeyValueStore {
             return database
         }
         guard let last else { return }
-        writer.withLock { _ in last.close() }
+        last.writer.withLock { _ in last.close() }
+        reclaimer?.stop()
     }
 
     private var currentDatabase: RocksDBDatabase? { database.withLock { $0 } }
@@ -112,7 +115,7 @@ package final class RocksDBStore: KeyValueStore {
         mayWait: Bool = true, _ body: (RocksDBDatabase) throws(KeyValueStoreError) -> Void
     ) throws(KeyValueStoreError) {
         guard let database = currentDatabase else { throw .storeIsClosed }
-        func run(_ writer: inout Writer) throws(KeyValueStoreError) {
+        func run(_ writer: inout RocksDBDatabase.Writer) throws(KeyValueStoreError) {
             if database.isClosed { throw .storeIsClosed }
             guard database.access == .all else {
                 throw KeyValueStoreError(.invalidArgument, "the store at \(path) is open for reading only")
@@ -127,8 +130,8 @@ package final class RocksDBStore: KeyValueStore {
                 throw error
             }
         }
-        if mayWait { return try writer.withLock { writer throws(KeyValueStoreError) in try run(&writer) } }
-        let done: Void? = try writer.withLockIfAvailable { writer throws(KeyValueStoreError) in try run(&writer) }
+        if mayWait { return try database.writer.withLock { writer throws(KeyValueStoreError) in try run(&writer) } }
+        let done: Void? = try database.writer.withLockIfAvailable { writer throws(KeyValueStoreError) in try run(&writer) }
         if done == nil { throw .wouldBlock }
     }
 }

@@ -4,12 +4,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "CRocksDBControl.h"
+
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-// As in rocksdb/c.h.
-typedef struct rocksdb_options_t rocksdb_options_t;
 
 // What a line is, as RocksDB numbers it; what is less than a warning is not passed on.
 enum {

@@ -69,6 +69,7 @@ package final class LocalMetadataEngine: CoordinatedEngine {
     private static func openStore(_ configuration: LocalMetadataEngineConfiguration) throws(MetadataError) -> RocksDBStore {
         var options = RocksDBOptions()
         options.blockCacheBytes = configuration.blockCacheByteCount
+        options.reservedBytes = Int(clamping: configuration.reservedByteCount)
         options.log(to: configuration.logger)
         do throws(FileSystemError) {
             try ExportedCheckpoints.removeAll(in: configuration.keyValuePath, fileSystem: configuration.fileSystem)

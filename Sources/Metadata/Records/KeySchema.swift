@@ -28,7 +28,7 @@ package enum KeySchema {
     package static let buckets = ColumnFamily(index: 1, name: "buckets")
     package static let objects = ColumnFamily(index: 2, name: "objects", hintPrefixByteCount: bucketIDByteCount)
     /// Without hints, because the change feed deletes ranges of it.
-    package static let manifests = ColumnFamily(index: 3, name: "manifests")
+    package static let manifests = ColumnFamily(index: 3, name: "manifests", deletesRanges: true)
     package static let inline = ColumnFamily(
         index: 4, name: "inline", holdsLargeValues: true, hintPrefixByteCount: bucketIDByteCount)
     package static let uploads = ColumnFamily(index: 5, name: "uploads")

@@ -74,6 +74,7 @@ package enum EngineOpening {
         node.replica.snapshots.intervalMilliseconds = cluster.snapshotIntervalMilliseconds
         node.replica.version = cluster.version
         node.store.blockCacheBytes = configuration.cacheByteCount
+        node.store.reservedBytes = Int(configuration.reservedByteCount)
         node.tls = try PeerTransportTLS(cluster)
         var engine = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: paths.objectData)
         engine.writeLevel = cluster.writeQuorum == .all ? .all : .majority

@@ -1,0 +1,137 @@
+#include "CRocksDBControl.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/sst_file_manager.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <vector>
+
+// What the handles of the C interface point to (db/c.cc, the same in 7.8 and 9.11).
+struct rocksdb_t {
+    rocksdb::DB *rep;
+};
+struct rocksdb_column_family_handle_t {
+    rocksdb::ColumnFamilyHandle *rep;
+};
+struct rocksdb_options_t {
+    rocksdb::Options rep;
+};
+
+namespace {
+
+using rocksdb::BackgroundErrorReason;
+using rocksdb::Status;
+
+void report(const Status &status, char **error) {
+    if (!status.ok()) *error = strdup(status.ToString().c_str());
+}
+
+// Whether space or descriptors were lacking for a table or a blob file. Such a file is not part of the store until the manifest names it.
+bool isShortage(const Status &error) {
+    if (!error.IsIOError()) return false;
+    // Only a full disk has a code of its own. The file and the other errors of the system come as text.
+    const std::string text = error.ToString();
+    const auto says = [&](const char *part) { return text.find(part) != std::string::npos; };
+    if (!says(".sst:") && !says(".blob:")) return false;
+    return error.IsNoSpace() || says(std::strerror(EDQUOT)) || says(std::strerror(EMFILE)) || says(std::strerror(ENFILE));
+}
+
+// Left alone, RocksDB resumes by itself once a full disk has room again. In 7.8 that is not safe: docs/decisions/0001 lists why.
+class FinalWriteErrors final : public rocksdb::EventListener {
+  public:
+    void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
+        if (reason == BackgroundErrorReason::kCompaction && isShortage(*error)) {
+            *error = Status::OK();
+        } else if (error->severity() < Status::Severity::kFatalError) {
+            *error = Status(*error, Status::Severity::kFatalError);
+        }
+    }
+
+    void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *resumes) override { *resumes = false; }
+};
+
+}  // namespace
+
+void crocksdb_make_write_errors_final(rocksdb_options_t *options) {
+    options->rep.listeners.push_back(std::make_shared<FinalWriteErrors>());
+    options->rep.max_bgerror_resume_count = 0;
+}
+
+void crocksdb_flush(
+    rocksdb_t *database, rocksdb_column_family_handle_t *const *families, size_t count, bool may_stall_writes, char **error) {
+    std::vector<rocksdb::ColumnFamilyHandle *> handles;
+    for (size_t index = 0; index < count; index++) handles.push_back(families[index]->rep);
+    rocksdb::FlushOptions options;
+    options.allow_write_stall = may_stall_writes;
+    report(database->rep->Flush(options, handles), error);
+}
+
+void crocksdb_limit_compactions(rocksdb_t *database, uint64_t byte_count) {
+    // RocksDB begins a compaction if its files, the compaction's input and a buffer together stay below a maximum. A flush that passes
+    // the maximum is an error, so the maximum is out of reach, and the buffer takes up all of it but `byte_count`.
+    constexpr uint64_t maximum = uint64_t(1) << 62;
+    const auto manager = database->rep->GetDBOptions().sst_file_manager;
+    manager->SetMaxAllowedSpaceUsage(maximum);
+    const uint64_t unused = maximum - manager->GetTotalSize();
+    manager->SetCompactionBufferSize(unused - std::min(unused, byte_count));
+}
+
+void crocksdb_set_blob_age_cutoff(rocksdb_t *database, rocksdb_column_family_handle_t *family, double share, char **error) {
+    report(database->rep->SetOptions(family->rep, {{"blob_garbage_collection_age_cutoff", std::to_string(share)}}), error);
+}
+
+bool crocksdb_compact_tables(
+    rocksdb_t *database, rocksdb_column_family_handle_t *family, const uint64_t *numbers, size_t count, int level,
+    uint64_t table_byte_count, char **error) {
+    std::vector<std::string> names;
+    for (size_t index = 0; index < count; index++) names.push_back("/" + std::to_string(numbers[index]) + ".sst");
+    rocksdb::CompactionOptions options;
+    // This value stands for the family's own compression.
+    options.compression = rocksdb::kDisableCompressionOption;
+    options.output_file_size_limit = table_byte_count;
+    // After a failed write of the manifest nobody knows whether it names the old tables or the new ones. RocksDB's own compactions keep
+    // both then, but `CompactFiles` would remove the new ones.
+    Status status = database->rep->DisableFileDeletions();
+    if (status.ok()) {
+        status = database->rep->CompactFiles(options, family->rep, names, level);
+        if (!status.IsIOError() || isShortage(status)) database->rep->EnableFileDeletions(false).PermitUncheckedError();
+    }
+    if (!status.IsAborted() && !status.IsInvalidArgument()) report(status, error);
+    return status.ok();
+}
+
+crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family) {
+    rocksdb::ColumnFamilyMetaData found;
+    database->rep->GetColumnFamilyMetaData(family->rep, &found);
+    std::vector<std::string> keys;
+    for (const auto &level : found.levels) {
+        for (const auto &table : level.files) keys.insert(keys.end(), {table.smallestkey, table.largestkey});
+    }
+    std::sort(keys.begin(), keys.end());
+    const auto place = [&](const std::string &key) { return size_t(std::lower_bound(keys.begin(), keys.end(), key) - keys.begin()); };
+
+    crocksdb_files files{
+        new crocksdb_table[keys.size() / 2], 0, new crocksdb_blob_file[found.blob_files.size()], 0, int(found.levels.size())};
+    for (const auto &level : found.levels) {
+        for (const auto &table : level.files) {
+            files.tables[files.table_count++] = {
+                table.file_number, table.size, table.num_entries, table.num_deletions, table.largest_seqno,
+                table.oldest_blob_file_number, place(table.smallestkey), place(table.largestkey), level.level};
+        }
+    }
+    for (const auto &file : found.blob_files) {
+        files.blob_files[files.blob_file_count++] = {
+            file.blob_file_number, file.total_blob_count, file.total_blob_bytes, file.garbage_blob_bytes};
+    }
+    return files;
+}
+
+void crocksdb_files_destroy(crocksdb_files files) {
+    delete[] files.tables;
+    delete[] files.blob_files;
+}

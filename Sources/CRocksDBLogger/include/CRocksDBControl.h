@@ -1,0 +1,78 @@
+// What the store needs of RocksDB's C++ interface because the C interface of 7.8 lacks it.
+#ifndef CROCKSDBCONTROL_H
+#define CROCKSDBCONTROL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// As in rocksdb/c.h. So are errors: `*error` gets a message, which the caller frees.
+typedef struct rocksdb_t rocksdb_t;
+typedef struct rocksdb_options_t rocksdb_options_t;
+typedef struct rocksdb_column_family_handle_t rocksdb_column_family_handle_t;
+
+// Makes every failure to write the log, a memtable or the manifest final: the database refuses writes until it is opened again. A
+// compaction that fails for lack of space or of descriptors has changed nothing, and is tried again instead.
+void crocksdb_make_write_errors_final(rocksdb_options_t *options);
+
+// Writes the memtables of these families to files and waits for that. Under `atomic_flush` it is one change of the manifest.
+// Unless `may_stall_writes` is set, it first waits until the flush would not hold up other writes.
+void crocksdb_flush(
+    rocksdb_t *database, rocksdb_column_family_handle_t *const *families, size_t count, bool may_stall_writes, char **error);
+
+// Compactions with more input than this are put off. `UINT64_MAX`: none is.
+void crocksdb_limit_compactions(rocksdb_t *database, uint64_t byte_count);
+
+// Sets `blob_garbage_collection_age_cutoff` of an open family.
+void crocksdb_set_blob_age_cutoff(rocksdb_t *database, rocksdb_column_family_handle_t *family, double share, char **error);
+
+// Merges these tables, and those that they overlap down to `level`, into new tables of that level, on the caller's thread. It flushes
+// nothing. Returns false, without an error, if another compaction has taken one of the tables.
+bool crocksdb_compact_tables(
+    rocksdb_t *database, rocksdb_column_family_handle_t *family, const uint64_t *numbers, size_t count, int level,
+    uint64_t table_byte_count, char **error);
+
+typedef struct {
+    uint64_t number;
+    uint64_t byte_count;
+    // With the deletions. Both are 0 until RocksDB has read the table's properties.
+    uint64_t entry_count;
+    uint64_t deletion_count;
+    uint64_t newest_sequence;
+    // The oldest blob file that it refers to; 0: none.
+    uint64_t oldest_blob_file;
+    // The places of its first and last key among those of all tables of the family.
+    size_t first_key;
+    size_t last_key;
+    int level;
+} crocksdb_table;
+
+typedef struct {
+    uint64_t number;
+    uint64_t blob_count;
+    uint64_t byte_count;
+    uint64_t garbage_byte_count;
+} crocksdb_blob_file;
+
+typedef struct {
+    crocksdb_table *tables;
+    size_t table_count;
+    // The oldest first.
+    crocksdb_blob_file *blob_files;
+    size_t blob_file_count;
+    int level_count;
+} crocksdb_files;
+
+// The files that a family has now. The caller passes the result to `crocksdb_files_destroy`.
+crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family);
+void crocksdb_files_destroy(crocksdb_files files);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

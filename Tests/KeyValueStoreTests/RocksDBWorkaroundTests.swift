@@ -1,0 +1,98 @@
+import Foundation
+import KeyValueStore
+import Synchronization
+import Testing
+
+private func key(_ number: Int) -> [UInt8] { withUnsafeBytes(of: UInt32(number).bigEndian) { Array($0) } }
+
+/// Does not compress.
+private let noise = (0..<1000).map { _ in UInt8.random(in: .min ... .max) }
+
+/// Bugs of RocksDB 7.8 that docs/decisions/0001-key-value-store.md lists.
+@Suite("RocksDB's bugs do not reach the store")
+struct RocksDBWorkaroundTests {
+    let directory: TemporaryDirectory
+    var path: String { directory.appending("store") }
+
+    init() throws { directory = try TemporaryDirectory() }
+
+    @Test("A checkpoint that begins during a flush has whole commits, also of families that were empty then")
+    func checkpointBesideFlush() throws {
+        let families = (0..<16).map { ColumnFamily(index: $0, name: "family-\($0)") }
+        var options = RocksDBOptions()
+        options.usesWriteAheadLog = false
+        options.writeBufferBytes = 4 << 20
+        let store = try RocksDBStore(path: path, families: families, options: options)
+        defer { store.close() }
+        for round in 0..<5 {
+            // The second commit finds the memtable full, and has it flushed in the background.
+            for count in [30_000, 1] {
+                let transaction = store.makeTransaction()
+                for number in 0..<count { transaction.put(Array(noise[..<200]), for: key(1000 + number), in: families[0]) }
+                try store.commit(transaction, durability: .buffered)
+            }
+            let (target, done) = (directory.appending("checkpoint-\(round)"), DispatchSemaphore(value: 0))
+            Thread.detachNewThread {
+                do { try store.createCheckpoint(at: target) } catch { Issue.record(error) }
+                done.signal()
+            }
+            // One family after the other gets its first record, each in a commit with the first family.
+            for family in families.dropFirst() {
+                Thread.sleep(forTimeInterval: 0.001)
+                let transaction = store.makeTransaction()
+                for family in [families[0], family] { transaction.put([1], for: key(round), in: family) }
+                transaction.put([1], for: key(round) + key(family.index), in: families[0])
+                try store.commit(transaction, durability: .buffered)
+            }
+            done.wait()
+            let copy = try RocksDBStore(reading: target, families: families).makeSnapshot()
+            #expect(try copy.read(key(30_999), in: families[0], tier: .all) { _ in })
+            for family in families.dropFirst() {
+                let isCounted = try copy.read(key(round) + key(family.index), in: families[0], tier: .all) { _ in }
+                let isThere = try copy.read(key(round), in: family, tier: .all) { _ in }
+                #expect(isThere == isCounted, "\(family.name) in round \(round)")
+            }
+            try store.flush()
+        }
+    }
+
+    @Test("A scan from memory that reaches a table on disk says so, and does not end there", arguments: [false, true])
+    func scanAcrossTables(deletesRanges: Bool) throws {
+        let family = ColumnFamily(index: 0, name: "records", deletesRanges: deletesRanges)
+        let store = try RocksDBStore(path: path, families: [family])
+        defer { store.close() }
+        // Tables that do not overlap: RocksDB moves all but the newest few to one level, side by side.
+        for table in 0..<12 {
+            let transaction = store.makeTransaction()
+            for number in 0..<3 { transaction.put(noise, for: key(3 * table + number), in: family) }
+            try store.commit(transaction, durability: .buffered)
+            try store.flush()
+        }
+        let snapshot = store.makeSnapshot()
+        func count(_ tier: ReadTier) throws(KeyValueStoreError) -> Int {
+            let cursor = try snapshot.makeCursor(in: family, from: nil, to: nil, tier: tier)
+            var count = 0
+            try cursor.seekToFirst()
+            while cursor.isValid {
+                count += 1
+                try cursor.next()
+            }
+            return count
+        }
+        // Brings all tables but the second into the cache.
+        for table in 0..<12 where table != 1 { #expect(try snapshot.read(key(3 * table), in: family, tier: .all) { _ in }) }
+        let error = #expect(throws: KeyValueStoreError.self) { try count(.memory) }
+        #expect(error?.code == .incomplete)
+        #expect(try count(.all) == 36)
+    }
+
+    @Test("A live store and three checkpoints keep less than a quarter of the descriptors", arguments: [1024, 4096, 65536])
+    func descriptors(limit: Int) {
+        let options = RocksDBOptions()
+        let live = options.openFileCount(descriptorCountMax: limit, isReadOnly: false)
+        let checkpoint = options.openFileCount(descriptorCountMax: limit, isReadOnly: true)
+        // Logs, the manifest, the lock and the files of a compaction are not counted by RocksDB.
+        #expect(live + 3 * checkpoint + 64 <= limit / 4)
+        #expect(live == min(512, limit / 8))
+    }
+}
