@@ -47,6 +47,10 @@ package enum ReplicaEvent: Sendable {
     // Snapshots.
     case snapshotTaken(SnapshotDescription)
     case snapshotFailed(detail: String)
+    /// The newest one keeps files that the store has dropped: a new one would free their space.
+    case snapshotOutdated(isUrgent: Bool)
+    /// Writes are refused for lack of space, and the log has segments that a snapshot would free.
+    case logFillsDisk
     /// Answers `openReception`: so many chunks, from the first on, are there already.
     case receptionOpened(SnapshotID, chunkCount: UInt64)
     /// Answers `storeChunk`.

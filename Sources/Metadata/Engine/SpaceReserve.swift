@@ -15,6 +15,9 @@ package struct SpaceReserve: Sendable {
         self.availableByteCount = availableByteCount
     }
 
+    /// Less than twice the reserve is left. May block as `admit` does.
+    package var isShort: Bool { availableByteCount().map { $0 / 2 < reservedByteCount } ?? false }
+
     /// Whether a large body may be written (or go on): it must leave twice the reserve, so that metadata can still be written
     /// when bodies no longer can. May block as `admit` does.
     package func checkBody() throws(MetadataError) {

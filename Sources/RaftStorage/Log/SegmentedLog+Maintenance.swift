@@ -27,7 +27,7 @@ extension SegmentedLog {
         var count = 0
         while count + 1 < table.segments.count, table.segments[count + 1].baseIndex <= limit {
             byteCount -= UInt64(table.segments[count].end)
-            guard byteCount >= settings.retainedByteCountMin else { break }
+            guard byteCount >= settings.retainedByteCountMin || isFrugal && retentionFloor != nil else { break }
             count += 1
         }
         guard count > 0 else { return }
@@ -40,8 +40,14 @@ extension SegmentedLog {
     /// - Precondition: what the last plan did was reported.
     package func nextReservePlan() -> ReservePlan? {
         guard failure == nil else { return nil }
+        if released.isEmpty, hasSpareReserve, let spare = reserves.popLast() {
+            // The last one, so that the numbers of the others have no gap.
+            released.append(ReleasedSegment(path: spare.path, byteCount: settings.segmentByteCount))
+            nextReserveNumber -= 1
+        }
         if let source = released.first {
-            let isUseful = source.byteCount == settings.segmentByteCount && reserves.count < settings.reserveCountMax
+            let wantedCount = isFrugal ? settings.reserveCountMin : settings.reserveCountMax
+            let isUseful = source.byteCount == settings.segmentByteCount && reserves.count < wantedCount
             return plan(isUseful ? .reuse(source.path) : .delete(source.path))
         }
         return reserves.count < settings.reserveCountMin ? plan(.create) : nil
@@ -49,8 +55,10 @@ extension SegmentedLog {
 
     /// Whether there would be a plan.
     package var needsMaintenance: Bool {
-        failure == nil && (!released.isEmpty || reserves.count < settings.reserveCountMin)
+        failure == nil && (!released.isEmpty || reserves.count < settings.reserveCountMin || hasSpareReserve)
     }
+
+    private var hasSpareReserve: Bool { isFrugal && reserves.count > settings.reserveCountMin }
 
     private func plan(_ action: ReservePlan.Action) -> ReservePlan {
         ReservePlan(

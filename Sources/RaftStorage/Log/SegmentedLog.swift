@@ -27,6 +27,8 @@ package final class SegmentedLog {
     var nextReserveNumber: UInt64
     /// Entries behind it stay, whatever a snapshot covers; nil if the caller has not set it.
     package var retentionFloor: LogIndex?
+    /// The disk has no room to spare: the log keeps only the segments that `retentionFloor` needs, and the fewest reserves.
+    package var isFrugal = false
 
     // What was appended and not yet handed to a write.
     var buffer = AlignedBuffer(capacity: 1 << 16)

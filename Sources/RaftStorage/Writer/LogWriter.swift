@@ -132,6 +132,18 @@ package final class LogWriter: Sendable {
     /// Keeps the entries behind an index, for a follower that needs them; nil keeps none in particular.
     package func setRetentionFloor(_ floor: LogIndex?) { log.withLock { $0.retentionFloor = floor } }
 
+    /// See `SegmentedLog.isFrugal`. - Returns: whether a snapshot could free segments, because several are in use.
+    package func setFrugal(_ isFrugal: Bool) -> Bool {
+        let (isWanted, segmentCount) = log.withLock { log in
+            log.isFrugal = isFrugal
+            // A failed log says so by itself.
+            if isFrugal { try? log.release() }
+            return (log.needsMaintenance, log.segmentCount)
+        }
+        if isWanted { wantMaintenance() }
+        return segmentCount > 1
+    }
+
     /// Writes what was submitted, seals the log and ends the threads. Blocks; not to be called from an event.
     package func close() {
         queue.change { $0.isClosed = true }

@@ -97,6 +97,8 @@ package struct Replica: Sendable {
         case .freeSpace(let byteCount): local.freeByteCount = byteCount
         case .snapshotTaken(let description): snapshots.taken(description, &local)
         case .snapshotFailed(let detail): snapshots.failed(detail, &local)
+        case .snapshotOutdated(let isUrgent): snapshots.renew(isUrgent: isUrgent, &local)
+        case .logFillsDisk: snapshots.cutLog(&local)
         case .receptionOpened(let id, let chunkCount): snapshots.receptionOpened(id, chunkCount, &local)
         case .chunkStored(let id, let number): snapshots.chunkStored(id, number, &local)
         case .receptionFinished(let id): snapshots.receptionFinished(id, &local)
@@ -305,7 +307,7 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .receptionOpened,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -16,6 +16,8 @@ struct Snapshots: Sendable {
     private var startedAt: ClockReading?
     /// The log waits to be cut behind the newest one until no transfer is under way.
     private var isCompactionDue = false
+    /// The next cut leaves no log but what active followers need.
+    private var cutsAll = false
     /// What the disk said to be committed when the node started.
     private let committedAtStart: LogIndex
     var logSizes: LogSizes
@@ -102,6 +104,18 @@ struct Snapshots: Sendable {
         if isRetryDue(local) { take(&local) }
     }
 
+    /// Takes one to free the space of the newest, even of the same entry. Not while a follower is being sent one, which would begin again.
+    mutating func renew(isUrgent: Bool, _ local: inout LocalNode) {
+        guard local.isMember, local.genesis != nil, transfers.areOver, transfers.broken.isEmpty else { return }
+        let spacing = local.settings.snapshots.spacingMilliseconds
+        if isFree(after: isUrgent ? spacing / 12 : spacing, local.now) { take(&local) }
+    }
+
+    mutating func cutLog(_ local: inout LocalNode) {
+        cutsAll = true
+        if newest?.id.index == local.applied { isCompactionDue = true } else { renew(isUrgent: true, &local) }
+    }
+
     mutating func taken(_ description: SnapshotDescription, _ local: inout LocalNode) {
         isTaking = false
         answer(.snapshot(description.id), &local)
@@ -175,13 +189,14 @@ struct Snapshots: Sendable {
         guard floor > local.core.baseIndex, local.core.term(at: floor) != nil else { return }
         local.core.compacted(to: floor)
         logSizes.compact(to: floor)
+        cutsAll = false
         local.effects.append(.log(.compact(newest.mark, keepingAfter: floor)))
     }
 
     /// Some log stays for followers that are a little behind, and more for the slowest that is there, up to a bound.
     private func compactionFloor(_ snapshotIndex: LogIndex, _ local: LocalNode) -> LogIndex {
         let policy = local.settings.snapshots
-        let floor = min(snapshotIndex, logSizes.index(with: policy.keptByteCount))
+        let floor = cutsAll ? snapshotIndex : min(snapshotIndex, logSizes.index(with: policy.keptByteCount))
         guard local.isLeader else { return floor }
         var slowest = floor
         for peer in local.core.peers where peer.node != local.id && peer.isActive {

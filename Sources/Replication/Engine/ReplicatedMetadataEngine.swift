@@ -127,6 +127,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
     package func start() async throws -> SocketAddress {
         let address = try await node.start()
         space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
+        space.watchSnapshot(of: node, threads: readThreads)
         keeper.start(on: node.loop)
         return address
     }

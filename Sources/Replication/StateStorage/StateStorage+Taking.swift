@@ -57,7 +57,8 @@ extension StateStorage {
 
     /// Makes a snapshot of what is committed in the store, durably. While it does, the store may be written.
     ///
-    /// Index, term and the rest are read from inside the checkpoint. If there is a snapshot of that entry already, that is the one.
+    /// Index, term and the rest are read from inside the checkpoint. If there is a snapshot of that entry already, that is the one,
+    /// unless it is outdated.
     ///
     /// - Throws: `.stateOfNoCluster`.
     package func takeSnapshot(of store: RocksDBStore) throws(StateStorageError) -> SnapshotDescription {
@@ -84,7 +85,9 @@ extension StateStorage {
         let names = try StateStorageError.files { () throws(FileSystemError) in try fileSystem.list(taking) }
         let state = try SnapshotState(readingStoreAt: taking)
         let path = "\(paths.snapshots)/\(StoredSnapshot.directoryName(state.mark))"
-        if let known = snapshots.withLock({ $0.first { $0.path == path && !$0.isUnreadable } }) {
+        if let known = snapshots.withLock({ $0.first { $0.path == path && !$0.isUnreadable } }),
+            known.supersededByteCount(storeHaving: names) < Self.supersededByteCountMin
+        {
             try StateStorageError.files { () throws(FileSystemError) in try fileSystem.removeAll(taking) }
             return known
         }
@@ -96,7 +99,7 @@ extension StateStorage {
         cache.end(files)
         let archive = SnapshotArchive(SnapshotManifest(state: state, files: files))
         try archive.writeManifest(in: taking, fileSystem)
-        // One that could not be read, or that was not wholly removed.
+        // One that is outdated or could not be read, or that was not wholly removed.
         snapshots.withLock { $0.removeAll { $0.path == path } }
         try remove(snapshotAt: path)
         try StateStorageError.files { () throws(FileSystemError) in
@@ -106,6 +109,20 @@ extension StateStorage {
         let snapshot = StoredSnapshot(path: path, archive: archive)
         snapshots.withLock { $0.append(snapshot) }
         return snapshot
+    }
+
+    /// Less is not worth a new snapshot.
+    private static var supersededByteCountMin: UInt64 { 4 << 20 }
+
+    /// Whether a new snapshot would free enough space: the newest one keeps files that compactions have since removed from the store.
+    ///
+    /// - Parameter isShortOfSpace: a few megabytes are enough then, and else a twentieth of the snapshot.
+    package func isSnapshotOutdated(isShortOfSpace: Bool) -> Bool {
+        guard let newest = snapshots.withLock({ $0.last }),
+            let names = try? fileSystem.list(storePath(stores.withLock { $0.pointer }))
+        else { return false }
+        let enough = max(Self.supersededByteCountMin, isShortOfSpace ? 0 : newest.archive.byteCount / 20)
+        return newest.supersededByteCount(storeHaving: names) >= enough
     }
 
     /// Makes it durable, too.
@@ -195,6 +212,16 @@ extension StateStorage {
         } catch {
             markUnreadable(id)
             throw error
+        }
+    }
+}
+
+extension StoredSnapshot {
+    /// Of its tables and blob files that are not among these.
+    fileprivate func supersededByteCount(storeHaving names: [String]) -> UInt64 {
+        let kept = Set(names)
+        return archive.manifest.files.reduce(0) {
+            $0 + ($1.name.isImmutable && !kept.contains($1.name.text) ? $1.byteCount : 0)
         }
     }
 }
