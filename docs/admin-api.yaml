@@ -163,7 +163,9 @@ paths:
   /metadata/snapshots:
     get:
       summary: The progress of the newest snapshot file
-      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      parameters:
+        - { name: lost_from, in: query, description: "Skip this many entries of the list `lost`.", schema: { type: integer, minimum: 0, default: 0 } }
+        - { $ref: "#/components/parameters/timeout" }
       responses:
         "200": { description: How far it is, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
         default: { $ref: "#/components/responses/Error" }
@@ -275,6 +277,7 @@ components:
       properties:
         path: { type: string, description: "Absolute path of a file that does not exist yet." }
         with_data: { type: boolean, default: false, description: "Include the bodies of objects above 128 KiB." }
+        skip_lost: { type: boolean, default: false, description: "Leave out the objects whose bodies are missing or damaged, instead of failing. Needs with_data." }
         rate_mib: { type: integer, minimum: 1, maximum: 100000, description: "Write at most this many MiB a second." }
         consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual the file has the state of the node, which may miss the newest writes. That needs no leader." }
     SnapshotExport:
@@ -290,6 +293,22 @@ components:
         bytes_total: { type: integer, minimum: 0, description: 0 until it is known. }
         id: { type: string, description: Names what the file contains; once it is whole. }
         error: { type: string, description: Why it failed. }
+        bodies_omitted: { type: integer, minimum: 1, description: Large bodies that a file without data lacks. }
+        lost_count: { type: integer, minimum: 1, description: Objects that skip_lost has left out; once it is done. }
+        lost:
+          type: array
+          description: At most 500 of them, from lost_from on. Not in the status.
+          items:
+            type: object
+            required: [bucket, key, size]
+            additionalProperties: false
+            properties:
+              bucket: { type: string }
+              key: { type: string }
+              size: { type: integer, minimum: 0 }
+              version_id: { type: string }
+              upload_id: { type: string, description: "With part_number instead of version_id, for a part of an unfinished upload." }
+              part_number: { type: integer, minimum: 1 }
     RestoreFile:
       type: object
       required: [path]

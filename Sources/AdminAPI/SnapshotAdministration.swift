@@ -5,6 +5,9 @@ package protocol SnapshotAdministration: Sendable {
     /// How far the file is that was asked for last; nil: none was.
     var export: SnapshotExportDocument? { get }
 
+    /// What that file leaves out because bodies are lost: one page of the list, from that place on.
+    func lostObjects(from start: Int) -> [LostObjectDocument]
+
     /// Begins to write. - Throws: why not.
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument
 
@@ -13,4 +16,8 @@ package protocol SnapshotAdministration: Sendable {
 
     /// Begins to replace the state of the cluster. - Throws: why not.
     func begin(_ request: RestoreRequest) async throws(AdminError) -> RestoreDocument
+}
+
+extension SnapshotAdministration {
+    package func lostObjects(from start: Int) -> [LostObjectDocument] { [] }
 }

@@ -16,8 +16,11 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     package var rateMib: UInt64?
     /// Nil: `linearizable`.
     package var consistency: Consistency?
+    /// With data: leave out the objects whose bodies are missing or damaged, instead of failing.
+    package var skipLost: Bool?
 
-    package init(path: String, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil) {
+    package init(path: String, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil, skipLost: Bool? = nil) {
+        self.skipLost = skipLost
         self.path = path
         self.withData = withData
         self.rateMib = rateMib
@@ -43,6 +46,12 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
     package var id: String?
     /// Why it failed.
     package var error: String?
+    /// Large bodies that a file without data lacks; nil: none.
+    package var bodiesOmitted: UInt64?
+    /// Objects that `skip_lost` has left out; nil: none.
+    package var lostCount: Int?
+    /// Some of them, from `lost_from` on. Never in the status, which anybody may read.
+    package var lost: [LostObjectDocument]?
 
     package init(
         path: String, withData: Bool, state: State, index: UInt64?, bytesDone: UInt64, bytesTotal: UInt64, id: String?,
@@ -56,5 +65,31 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
         self.bytesTotal = bytesTotal
         self.id = id
         self.error = error
+    }
+}
+
+/// A version, or a part of an unfinished upload, that a backup or a restore has given up because its body is lost.
+package struct LostObjectDocument: Codable, Sendable, Equatable {
+    /// In one answer.
+    package static let pageCountMax = 500
+
+    package var bucket: String
+    package var key: String
+    package var size: UInt64
+    /// Nil for a part.
+    package var versionId: String?
+    package var uploadId: String?
+    package var partNumber: UInt16?
+
+    package init(bucket: String, key: String, size: UInt64) {
+        self.bucket = bucket
+        self.key = key
+        self.size = size
+    }
+
+    /// For people. The key is quoted and escaped, since it may contain line breaks and control characters.
+    package var line: String {
+        let what = versionId.map { "version \($0)" } ?? "part \(partNumber ?? 0) of upload \(uploadId ?? "")"
+        return "lost      bucket \(bucket), key \(key.debugDescription), \(what), \(size) bytes"
     }
 }

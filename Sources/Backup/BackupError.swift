@@ -26,10 +26,15 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     case exists(path: String)
     /// One is being made on this node.
     case busy(path: String)
-    /// A body that the state names cannot be read.
+    /// A body that the state names is missing or damaged here, and no other node has given it.
     case body(StoredBody, MetadataError)
     /// A record of the state is damaged.
     case state(MetadataStoreFailure)
+
+    // Inspecting.
+
+    /// No temporary directory takes the file's store, for these reasons.
+    case nowhereToUnpack(path: String, needed: UInt64, reasons: [String])
 
     // Restoring.
 
@@ -54,7 +59,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .foreign, .unknownVersion, .unknownSchema, .cutShort, .damaged, .withoutBodies: true
         case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
-            .store, .stopped:
+            .store, .stopped, .nowhereToUnpack:
             false
         }
     }
@@ -82,11 +87,16 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         case .busy(let path): return "a snapshot is being written to \(path). Wait until it is done: one is made at a time."
         case .body(let body, let error):
             return
-                "the body \(body.id), which the state names, cannot be read (\(error)). Try again; if that does not help, the status page and the log tell which bodies are missing."
-        case .state(let failure): return "the state cannot be read: \(failure). See docs/operations/damaged-store.md."
+                "the body \(body.id), which the state names, cannot be read (\(error)). If a node that is down has it, start that node and try again. If it is lost for good, `snapshot create --with-data --skip-lost` saves everything else and lists the objects that it leaves out."
+        case .state(let failure):
+            return
+                "the state is damaged or cannot be read: \(failure). In a cluster, ask another node. See docs/operations/damaged-store.md."
+        case .nowhereToUnpack(let path, let needed, let reasons):
+            return
+                "checking \(path) needs a temporary directory with \(needed) bytes of space (\(reasons.joined(separator: "; "))). Name one with --temp-dir."
         case .withoutBodies(let path, let bodies, let bytes):
             return
-                "\(path) names \(bodies) bodies (\(bytes) bytes) that are not in it: their objects could not be read. Restore from a snapshot that was made with data."
+                "\(path) names \(bodies) bodies (\(bytes) bytes) that are not in it: their objects could not be read. Restore from a snapshot that was made with data, or give up these objects with `rustfs-metadata restore --skip-lost`."
         case .notEmpty(let directory, let name):
             return "\(directory) is not empty (\(name) is in it). Choose an empty directory, or move away what is there."
         case .interrupted(let directory, let marker):

@@ -11,10 +11,10 @@ import Synchronization
 /// Writes an engine's state to files, one at a time, beside whatever else the engine does.
 ///
 /// ```
-///   checkpoint (links) ─► header ─► files, at a rate ─► bodies, at a rate ─► end ─► sync ─► name
+///   checkpoint (links) ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
 /// ```
 ///
-/// What blocks runs on a thread of its own and of low priority. Bodies that the state names are kept for as long, whatever is deleted
+/// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority. Bodies that the state names are kept for as long, whatever is deleted
 /// meanwhile. A failure leaves nothing; a crash may leave `<path>.….partial`, which can be removed.
 package final class BackupExporter: Sendable {
     /// Bytes that are written at once: what else the disk is asked for meanwhile waits for no more. A multiple of a body's block.
@@ -146,7 +146,15 @@ package final class BackupExporter: Sendable {
     private func report(_ result: Result<BackupFile, BackupError>, _ request: BackupRequest) {
         switch result {
         case .success(let file):
-            change { $0.state = .done(id: file.end.id) }
+            change { progress in
+                progress.state = .done(id: file.end.id)
+                progress.lost = file.lost
+            }
+            if !file.lost.isEmpty {
+                logger.warning(
+                    "Objects whose bodies are lost were left out of a snapshot",
+                    metadata: ["path": "\(request.path)", "objects": "\(file.lost.count)"])
+            }
             logger.info(
                 "A snapshot was written to a file",
                 metadata: [
@@ -172,13 +180,59 @@ package final class BackupExporter: Sendable {
         _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         let source = source
-        let exported = try await BackupError.blocking(on: threads) { () throws(BackupError) in try ExportedState(source) }
+        var exported = try await BackupError.blocking(on: threads) { () throws(BackupError) in try ExportedState(source) }
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) {
-            result = .success(try await write(exported, request, in: directory, threads))
+            var lost: [LostObject] = []
+            let bodies = request.withData && request.skipsLost ? try await lostBodies(of: exported, request, threads) : []
+            if !bodies.isEmpty {
+                (exported, lost) = try await BackupError.blocking(on: threads) { [exported] () throws(BackupError) in
+                    try exported.givingUp(bodies)
+                }
+            }
+            var file = try await write(exported, request, in: directory, threads)
+            file.lost = lost
+            result = .success(file)
         } catch { result = .failure(error) }
-        _ = await threads.runBlocking { exported.remove() }
+        _ = await threads.runBlocking { [exported] in exported.remove() }
         return try result.get()
+    }
+
+    /// Reads every body once, because the header and the store must be final before the first body is written.
+    private func lostBodies(
+        of exported: ExportedState, _ request: BackupRequest, _ threads: NIOThreadPool
+    ) async throws(BackupError) -> Set<BodyID> {
+        var pace = BackupPace(bytesPerSecond: request.bytesPerSecond)
+        var lost: Set<BodyID> = []
+        try await forEachBody(of: exported, threads) { body async throws(BackupError) in
+            if Task.isCancelled { throw .stopped }
+            var reader: ObjectDataReader?
+            do throws(BackupError) {
+                for offset in stride(from: 0, to: body.length, by: Self.chunkByteCount) {
+                    let count = Int(min(body.length - offset, UInt64(Self.chunkByteCount)))
+                    _ = try await source.read(body, at: offset, byteCount: count, &reader)
+                    try await pace.spend(count)
+                }
+            } catch {
+                guard case .body = error else { throw error }
+                lost.insert(body.id)
+            }
+        }
+        return lost
+    }
+
+    /// Runs a check on the thread. It may take long, so a server that stops does not wait for its end.
+    private func checking<Value: Sendable>(
+        _ exported: ExportedState, _ threads: NIOThreadPool, _ work: @escaping @Sendable () throws(BackupError) -> Value
+    ) async throws(BackupError) -> Value {
+        let outcome = await withTaskCancellationHandler {
+            await threads.runBlocking { Result { () throws(BackupError) in try work() } }
+        } onCancel: {
+            exported.interrupt()
+        }
+        guard let outcome else { throw .stopped }
+        if case .failure = outcome, Task.isCancelled { throw .stopped }
+        return try outcome.get()
     }
 
     private func write(
@@ -198,7 +252,9 @@ package final class BackupExporter: Sendable {
         change { progress in
             progress.index = header.index
             progress.fileByteCount = header.fileByteCount
+            progress.omittedBodyCount = header.hasBodies ? 0 : header.figures.bodies
         }
+        try await checking(exported, threads) { () throws(BackupError) in try exported.check() }
         let writer = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             try BackupWriter(request.path, in: directory, fileSystem: source.fileSystem)
         }
@@ -206,9 +262,16 @@ package final class BackupExporter: Sendable {
             try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.write(header.encode()) }
             var pace = BackupPace(bytesPerSecond: request.bytesPerSecond)
             for file in header.files { try await copy(file, of: exported, to: writer, &pace, threads) }
-            if header.hasBodies { try await copyBodies(of: exported, to: writer, &pace, threads) }
-            return try await BackupError.blocking(on: threads) { () throws(BackupError) in
-                let end = try writer.finish()
+            if header.hasBodies {
+                try await forEachBody(of: exported, threads) { body async throws(BackupError) in
+                    try await copy(body, to: writer, &pace, threads)
+                }
+            }
+            return try await checking(exported, threads) { [self] () throws(BackupError) in
+                // The store in the file has the checksums of the checkpoint, whose records were checked above.
+                let end = try writer.finish { written throws(BackupError) in
+                    try written.verify(against: exported.snapshot) { state.withLock { $0.isClosed } }
+                }
                 return BackupFile(header, end, path: request.path)
             }
         } catch {
@@ -249,8 +312,8 @@ package final class BackupExporter: Sendable {
         }
     }
 
-    private func copyBodies(
-        of exported: ExportedState, to writer: BackupWriter, _ pace: inout BackupPace, _ threads: NIOThreadPool
+    private func forEachBody(
+        of exported: ExportedState, _ threads: NIOThreadPool, _ visit: (StoredBody) async throws(BackupError) -> Void
     ) async throws(BackupError) {
         var last: BodyID?
         while true {
@@ -258,7 +321,7 @@ package final class BackupExporter: Sendable {
             let page = try await BackupError.blocking(on: threads) { () throws(BackupError) in try exported.bodies(after: after)
             }
             if page.isEmpty { return }
-            for body in page { try await copy(body, to: writer, &pace, threads) }
+            for body in page { try await visit(body) }
             last = page.last?.id
         }
     }

@@ -1,9 +1,13 @@
+package import Metadata
+
 /// What is asked of a `BackupExporter`.
 package struct BackupRequest: Hashable, Sendable {
     /// Absolute; its directory exists, it ends with `.snap`, and there is no such file.
     package var path: String
     /// The bodies above the inline size, too.
     package var withData: Bool
+    /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
+    package var skipsLost = false
     /// Bytes written in a second, at most.
     package var bytesPerSecond: UInt64 = 32 << 20
 
@@ -28,6 +32,10 @@ package struct BackupProgress: Sendable {
     package var writtenByteCount: UInt64 = 0
     /// Of the whole file; 0: not known yet.
     package var fileByteCount: UInt64 = 0
+    /// Stored bodies that the state names, and that a backup without data does not have.
+    package var omittedBodyCount: UInt64 = 0
+    /// What `skipsLost` has left out, once the backup is done.
+    package var lost: [LostObject] = []
 
     init(_ request: BackupRequest) { self.request = request }
 }

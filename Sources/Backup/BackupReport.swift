@@ -33,7 +33,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     package let withData: Bool
     package let storeFiles: Int
     package let storeBytes: UInt64
-    /// Whether all of the file was read, and every checksum is right.
+    /// Whether all of the file was read, and has passed the checks of a restore.
     package let verified: Bool
 
     package init(_ file: BackupFile, isVerified: Bool) {
@@ -62,18 +62,26 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         verified = isVerified
     }
 
-    /// Looks at a file, and changes nothing. Blocks for as long as it takes to read it.
+    /// Makes the checks of a restore, and changes nothing. Blocks for as long as it takes to read it.
     ///
     /// - Parameters:
     ///   - path: absolute, so that what is said of it can be understood elsewhere.
     ///   - isQuick: only its beginning and its end are read, not what is between.
+    ///   - temporaryDirectory: where the file's store is unpacked meanwhile; nil: `TMPDIR` or /tmp, or else beside the file.
     /// - Throws: `.foreign`, `.unknownVersion`, `.unknownSchema`, `.cutShort`, `.damaged`: the file is at fault; `.fileSystem`: it
-    ///   cannot be read.
+    ///   cannot be read; `.nowhereToUnpack`.
     package init(
-        inspecting path: String, isQuick: Bool, fileSystem: any FileSystem = POSIXFileSystem()
+        inspecting path: String, isQuick: Bool, temporaryDirectory: String? = nil,
+        fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(BackupError) {
         let opened = try OpenedBackup(opening: path, fileSystem: fileSystem)
-        if !isQuick { try opened.verify() }
+        if !isQuick {
+            let usual = [
+                ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp",
+                URL(fileURLWithPath: path).deletingLastPathComponent().path,
+            ]
+            try opened.rehearseRestore(in: temporaryDirectory.map { [$0] } ?? usual, fileSystem)
+        }
         self.init(opened.summary, isVerified: !isQuick)
     }
 

@@ -62,15 +62,19 @@ package struct BackupRestore: Sendable {
 
     /// Blocks its thread as well as suspending: for a program that does nothing else.
     ///
-    /// - Returns: what was restored.
+    /// - Parameter skipsLost: objects whose bodies are damaged in the file, or are not in it, are given up instead of refusing the file.
+    /// - Returns: what was restored, and what was given up.
     /// - Throws: `BackupError`; nothing is left then but empty directories, or, where not even that is possible, the marker.
-    package func run(_ path: String) async throws(BackupError) -> BackupFile {
+    package func run(_ path: String, skipsLost: Bool = false) async throws(BackupError) -> BackupFile {
         let file = try OpenedBackup(opening: path, fileSystem: fileSystem)
         let figures = file.header.figures
-        if figures.bodies > 0, !file.header.hasBodies {
+        if figures.bodies > 0, !file.header.hasBodies, !skipsLost {
             throw .withoutBodies(path: path, bodies: figures.bodies, bytes: figures.bodyBytes)
         }
-        try file.verify()
+        var sections = BackupSections(of: file) { _ in skipsLost }
+        while try sections.next() != nil {
+            while try sections.read() != nil {}
+        }
         try Self.refuseInterrupted(target.dataDirectory, fileSystem: fileSystem)
         for directory in [target.dataDirectory, target.keyValuePath, target.objectDataPath] + target.otherPaths {
             let name = try BackupError.files { () throws(FileSystemError) in try firstFile(in: directory) }
@@ -81,10 +85,11 @@ package struct BackupRestore: Sendable {
         do throws(DataDirectoryLockError) {
             lock = try DataDirectoryLock(directory: target.dataDirectory, fileSystem: fileSystem)
         } catch { throw .inUse(error) }
+        var restored = file.summary
         do throws(BackupError) {
             try BackupError.files { () throws(FileSystemError) in try prepare() }
             try ensureSpace(for: file.header)
-            try await write(file)
+            restored.lost = try await write(file, damaged: sections.damagedBodies)
         } catch {
             withExtendedLifetime(lock) { tidyUp() }
             throw error
@@ -95,7 +100,7 @@ package struct BackupRestore: Sendable {
             try fileSystem.synchronizeDirectory(target.dataDirectory)
         }
         withExtendedLifetime(lock) {}
-        return file.summary
+        return restored
     }
 
     /// - Returns: its path from there; nil: there is nothing but directories.
@@ -161,14 +166,16 @@ package struct BackupRestore: Sendable {
 
     // MARK: Writing
 
-    private func write(_ file: OpenedBackup) async throws(BackupError) {
-        var sections = BackupSections(of: file)
+    private func write(_ file: OpenedBackup, damaged: Set<BodyID>) async throws(BackupError) -> [LostObject] {
+        var sections = BackupSections(of: file) { damaged.contains($0) }
         let first = try sections.unpackStore(into: target.keyValuePath, fileSystem)
         try BackupError.files { () throws(FileSystemError) in try fileSystem.synchronizeDirectory(target.keyValuePath) }
         let store = try RestoredStore(at: target.keyValuePath, expecting: file)
         do throws(BackupError) {
-            if let first { try await writeBodies(first, &sections, store) }
+            let loss = try store.giveUp(damaged: damaged)
+            if let first { try await writeBodies(first, &sections, store, except: loss.bodies) }
             try store.finish()
+            return loss.objects
         } catch {
             store.close()
             throw error
@@ -176,7 +183,7 @@ package struct BackupRestore: Sendable {
     }
 
     private func writeBodies(
-        _ first: BackupSections.Section, _ sections: inout BackupSections, _ store: RestoredStore
+        _ first: BackupSections.Section, _ sections: inout BackupSections, _ store: RestoredStore, except unneeded: Set<BodyID>
     ) async throws(BackupError) {
         let threads = NIOThreadPool(numberOfThreads: 1)
         threads.start()
@@ -190,7 +197,11 @@ package struct BackupRestore: Sendable {
             var next: BackupSections.Section? = first
             while case .body(let body)? = next {
                 try store.expect(body)
-                try await write(body, &sections, to: bodies)
+                if unneeded.contains(body.id) {
+                    while try sections.read() != nil {}
+                } else {
+                    try await write(body, &sections, to: bodies)
+                }
                 next = try sections.next()
             }
             outcome = .success(())

@@ -31,8 +31,14 @@ package struct BackupSections {
     /// Of the body that was read last, once `read` has said nil.
     package private(set) var tableChecksum: UInt32 = 0
 
-    package init(of file: OpenedBackup) {
+    /// Whether the content of a body may differ from its checksums.
+    private let mayBeDamaged: @Sendable (BodyID) -> Bool
+    /// Those of which it does, so far. Their bytes were handed out by `read` all the same.
+    private(set) var damagedBodies: Set<BodyID> = []
+
+    package init(of file: OpenedBackup, mayBeDamaged: @escaping @Sendable (BodyID) -> Bool = { _ in false }) {
         self.file = file
+        self.mayBeDamaged = mayBeDamaged
     }
 
     /// - Precondition: the section before was read to its end.
@@ -51,7 +57,8 @@ package struct BackupSections {
             let body = try readBodyHead()
             begin(.body(body), body.length)
         } else {
-            guard offset == contentEnd, hash.value == file.end.digest else {
+            // With a damaged body the digest must be wrong. Every other part has matched a checksum of its own.
+            guard offset == contentEnd, hash.value == file.end.digest || !damagedBodies.isEmpty else {
                 throw damaged("its digest is not that of its bytes")
             }
         }
@@ -147,16 +154,22 @@ package struct BackupSections {
             while block < blockChecksums.count {
                 let count = min(blockChecksums.count - block, Self.byteCountMax / BackupFormat.checksumByteCount)
                 let bytes = try take(count * BackupFormat.checksumByteCount)
-                for place in 0..<count {
-                    guard bytes.uint32(at: BackupFormat.checksumByteCount * place) == blockChecksums[block + place] else {
-                        throw damaged("the body \(body.id) in it, in block \(block + place)")
-                    }
+                for place in 0..<count
+                where bytes.uint32(at: BackupFormat.checksumByteCount * place) != blockChecksums[block + place] {
+                    try noteDamage(of: body, "the body \(body.id) in it, in block \(block + place)")
                 }
                 block += count
             }
             tableChecksum = BodyFormat.tableChecksum(blockChecksums)
-            guard try takeChecksum() == tableChecksum else { throw damaged("the checksums of the body \(body.id) in it") }
+            if try takeChecksum() != tableChecksum { try noteDamage(of: body, "the checksums of the body \(body.id) in it") }
         }
+    }
+
+    private mutating func noteDamage(of body: StoredBody, _ reason: String) throws(BackupError) {
+        guard mayBeDamaged(body.id) else {
+            throw damaged("\(reason) (`rustfs-metadata restore --skip-lost` restores the objects that are whole)")
+        }
+        damagedBodies.insert(body.id)
     }
 
     private mutating func takeChecksum() throws(BackupError) -> UInt32 {

@@ -36,6 +36,9 @@ package struct BackupSource: Sendable {
 
     /// Bytes of a body, from this node's file or, where that fails, from wherever the engine finds it: so many, at most
     /// `ObjectDataReader.byteCountMax`.
+    ///
+    /// - Throws: `.body` if it is missing or damaged; `.bodyStore` for a failure that says nothing about the body, such as a lack of file
+    ///   descriptors.
     package func read(
         _ body: StoredBody, at offset: UInt64, byteCount: Int, _ reader: inout ObjectDataReader?
     ) async throws(BackupError) -> [UInt8] {
@@ -54,10 +57,20 @@ package struct BackupSource: Sendable {
                     guard let fallback else { throw MetadataError(failure) }
                     let found = try await fallback.read(body, at: place, maxByteCount: wanted, after: failure)
                     bytes.append(contentsOf: found.readableBytesView)
-                } catch { throw .body(body, error) }
+                } catch { throw failure.isLoss ? .body(body, error) : .bodyStore(failure) }
             }
         }
         return bytes
+    }
+}
+
+extension ObjectDataStoreError {
+    fileprivate var isLoss: Bool {
+        switch self {
+        case .missing, .damaged: true
+        case .failed(let error): error.code == .io
+        case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: false
+        }
     }
 }
 

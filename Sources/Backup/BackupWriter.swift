@@ -71,18 +71,19 @@ final class BackupWriter: Sendable {
         try write(bytes)
     }
 
-    /// Makes the file durable, then gives it its name, durably; never in the place of another one.
+    /// Makes the file durable, has it checked, and then gives it its name, durably; never in the place of another one.
     ///
-    /// - Throws: `.exists`, `.fileSystem`; the temporary file is for `abandon` then.
-    func finish() throws(BackupError) -> BackupEnd {
+    /// - Throws: `.exists`, `.fileSystem`, and what `check` throws; the temporary file is for `abandon` then.
+    func finish(check: (OpenedBackup) throws(BackupError) -> Void) throws(BackupError) -> BackupEnd {
         let (offset, digest) = progress.withLock { ($0.offset, $0.hash.value) }
         let end = BackupEnd(fileByteCount: offset + UInt64(BackupFormat.endByteCount), digest: digest)
         let bytes = end.encode()
-        do throws(FileSystemError) {
+        try BackupError.files { () throws(FileSystemError) in
             try file.write(bytes, at: offset)
             try file.synchronize()
-            try publish()
-        } catch {
+        }
+        try check(OpenedBackup(opening: temporaryPath, fileSystem: fileSystem))
+        do throws(FileSystemError) { try publish() } catch {
             if error.code == .exists { throw .exists(path: path) }
             throw .fileSystem(error)
         }

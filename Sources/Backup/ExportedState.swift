@@ -13,6 +13,8 @@ package struct ExportedState: Sendable {
 
     /// Bodies that are asked for at once.
     static let pageCount = 1000
+    /// Beside a running server. The check of the records needs the filters of several files at a time.
+    private static let exportCacheByteCount = 64 << 20
 
     /// Blocks.
     init(_ source: BackupSource) throws(BackupError) {
@@ -23,7 +25,7 @@ package struct ExportedState: Sendable {
         do throws(BackupError) {
             let directory = directory
             try BackupError.store { () throws(KeyValueStoreError) in try live.createCheckpoint(at: directory) }
-            store = try Self.open(directory)
+            store = try Self.open(directory, cacheByteCount: Self.exportCacheByteCount)
             snapshot = store.makeSnapshot()
         } catch {
             try? fileSystem.removeAll(directory)
@@ -45,7 +47,7 @@ package struct ExportedState: Sendable {
             try BackupError.files { () throws(FileSystemError) in try fileSystem.makeDirectory(directory) }
             var sections = BackupSections(of: file)
             _ = try sections.unpackStore(into: directory, fileSystem)
-            store = try Self.open(directory, cacheByteCount: nil)
+            store = try file.readingState { () throws(BackupError) in try Self.open(directory, cacheByteCount: nil) }
             snapshot = store.makeSnapshot()
         } catch {
             try? fileSystem.removeAll(directory)
@@ -57,10 +59,37 @@ package struct ExportedState: Sendable {
         }
     }
 
+    private init(reopening other: ExportedState) throws(BackupError) {
+        directory = other.directory
+        fileSystem = other.fileSystem
+        store = try Self.open(other.directory, cacheByteCount: Self.exportCacheByteCount)
+        snapshot = store.makeSnapshot()
+    }
+
+    /// Removes the objects that need one of the bodies from the checkpoint. The live store is not affected: the files that the two share
+    /// are never written again. Blocks.
+    ///
+    /// - Returns: the state that is in the directory now. This one is closed.
+    func givingUp(_ bodies: Set<BodyID>) throws(BackupError) -> (state: ExportedState, lost: [LostObject]) {
+        store.close()
+        let lost = try Self.giveUp(bodies, at: directory)
+        return (try ExportedState(reopening: self), lost)
+    }
+
+    private static func giveUp(_ bodies: Set<BodyID>, at path: String) throws(BackupError) -> [LostObject] {
+        var options = RocksDBOptions()
+        options.blockCacheBytes = exportCacheByteCount
+        let store = try BackupError.store { () throws(KeyValueStoreError) in
+            try RocksDBStore(path: path, families: KeySchema.families, options: options)
+        }
+        defer { store.close() }
+        return try BackupLoss(of: bodies, in: store).objects
+    }
+
     /// A store that is read once, and stays as it is.
     ///
     /// - Parameter cacheByteCount: of blocks; nil: as a server has it, for point reads all over the store, which need its filters again and again.
-    static func open(_ path: String, cacheByteCount: Int? = 8 << 20) throws(BackupError) -> RocksDBStore {
+    static func open(_ path: String, cacheByteCount: Int?) throws(BackupError) -> RocksDBStore {
         var options = RocksDBOptions()
         if let cacheByteCount { options.blockCacheBytes = cacheByteCount }
         options.backgroundJobs = 1
@@ -75,7 +104,24 @@ package struct ExportedState: Sendable {
         try? fileSystem.removeAll(directory)
     }
 
+    /// Makes whatever reads it on another thread fail at once.
+    func interrupt() { store.close() }
+
     // MARK: What is in it
+
+    /// Reads every record and recomputes the digest, as a restore does. Blocks.
+    ///
+    /// - Throws: `.state`.
+    func check() throws(BackupError) {
+        let snapshot = snapshot
+        let report = try BackupError.records { () throws(MetadataStoreFailure) in try StateChecker.check(snapshot) }
+        // Not the problems themselves: they contain users' keys, and this goes to the log and the status.
+        guard report.isConsistent else {
+            throw .state(
+                .damaged(
+                    RecordDamage("store", "its records contradict each other or its digest (\(report.problemCount) findings)")))
+        }
+    }
 
     /// Blocks for as long as it takes to read the names of all bodies.
     func makeHeader(

@@ -1,12 +1,14 @@
 import Checksum
 package import FileSystem
-import Metadata
+package import Metadata
 
 /// What a backup file says of itself.
 package struct BackupFile: Hashable, Sendable {
     package let path: String
     package let header: BackupHeader
     package let end: BackupEnd
+    /// What was given up when the file was written or restored just now. The file itself does not record it.
+    package internal(set) var lost: [LostObject] = []
 
     init(_ header: BackupHeader, _ end: BackupEnd, path: String) {
         self.header = header

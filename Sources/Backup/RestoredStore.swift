@@ -13,8 +13,9 @@ struct RestoredStore: Sendable {
     /// - Throws: `.damaged`: the file was made of something else than it says.
     init(at path: String, expecting file: OpenedBackup) throws(BackupError) {
         self.file = file
-        let opened = try BackupError.store { () throws(KeyValueStoreError) in
-            try RocksDBStore(path: path, families: KeySchema.families)
+        let opened = try file.readingState { () throws(BackupError) in
+            try BackupError.store { () throws(KeyValueStoreError) in try RocksDBStore(path: path, families: KeySchema.families)
+            }
         }
         store = opened
         snapshot = opened.makeSnapshot()
@@ -24,21 +25,24 @@ struct RestoredStore: Sendable {
         }
     }
 
-    /// - Throws: `.damaged` where the state does not name that body. As many are in the file as the state names, each once, so that none is
-    ///   missing if none is too many.
-    func expect(_ body: StoredBody) throws(BackupError) {
-        let snapshot = snapshot
-        let reference = try BackupError.records { () throws(MetadataStoreFailure) in
-            try StoredRecords.read(snapshot, KeySchema.body(body.id), in: KeySchema.bodies, BodyReference.decode)
+    /// - Throws: `.damaged` if the state in the file does not name that body.
+    func expect(_ body: StoredBody) throws(BackupError) { try file.expect(body, in: snapshot) }
+
+    /// Removes the objects that need a damaged body, or any stored body if the file has none. Blocks.
+    func giveUp(damaged: Set<BodyID>) throws(BackupError) -> BackupLoss {
+        var lost = damaged
+        if !file.header.hasBodies {
+            try StoredReferences.forEach(in: snapshot) { body in
+                lost.insert(body.id)
+                return true
+            }
         }
-        guard reference?.length == body.length else {
-            throw .damaged(path: file.path, reason: "the state in it does not name the body \(body.id)")
-        }
+        return try BackupLoss(of: lost, in: store)
     }
 
     /// Drops what replication keeps, makes everything durable, and closes the store. Blocks.
     func finish() throws(BackupError) {
-        let (store, snapshot) = (store, snapshot)
+        let (store, snapshot) = (store, store.makeSnapshot())
         var machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         let transaction = store.makeTransaction()
         try BackupError.records { () throws(MetadataStoreFailure) in try machine.leaveCluster(in: transaction) }
@@ -50,19 +54,4 @@ struct RestoredStore: Sendable {
     }
 
     func close() { store.close() }
-}
-
-extension OpenedBackup {
-    /// Looks whether a state is the one that the file tells of, and whole. Blocks for as long as it takes to read every record.
-    ///
-    /// - Throws: `.damaged`: the file was made of something else than it says.
-    func check(_ snapshot: RocksDBSnapshot) throws(BackupError) {
-        let report = try BackupError.records { () throws(MetadataStoreFailure) in try StateChecker.check(snapshot) }
-        if let problem = report.problems.first {
-            throw .damaged(path: path, reason: "the state in it contradicts itself (\(problem))")
-        }
-        guard report.appliedIndex == header.index, report.digest == header.digest,
-            try BackupFigures(of: snapshot) == header.figures
-        else { throw .damaged(path: path, reason: "the state in it is not the one that its header tells of") }
-    }
 }

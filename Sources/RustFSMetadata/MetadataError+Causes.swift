@@ -70,7 +70,7 @@ extension MetadataError {
             case .spaceMissing: .noSpace
             case .stopped: .unavailable
             case .interrupted, .body, .state: .corruption
-            case .bodyStore, .fileSystem, .store: .ioError
+            case .bodyStore, .fileSystem, .store, .nowhereToUnpack: .ioError
             }
         self.init(code, "\(error)")
     }

@@ -15,7 +15,7 @@ struct Snapshot: AsyncParsableCommand {
     /// `snapshot inspect`.
     struct Inspect: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show what a snapshot file contains, and verify its checksums.",
+            abstract: "Show what a snapshot file contains, and check it as a restore would.",
             discussion: """
                 Nothing is changed, and no server is needed. docs/operations/backup.md tells of snapshot files.
 
@@ -32,9 +32,15 @@ struct Snapshot: AsyncParsableCommand {
         @Flag(help: "Read only the beginning and the end, not what is between.")
         var quick = false
 
+        @Option(
+            help: ArgumentHelp(
+                "Unpack the file's metadata here while they are checked. Default: $TMPDIR or /tmp, or else beside the file.",
+                valueName: "dir"))
+        var tempDir: String?
+
         mutating func run() async throws {
             do throws(BackupError) {
-                let report = try BackupReport(inspecting: AbsolutePath.of(path), isQuick: quick)
+                let report = try BackupReport(inspecting: AbsolutePath.of(path), isQuick: quick, temporaryDirectory: tempDir)
                 switch output {
                 case .text: for line in report.lines { print(line) }
                 case .json: print(String(decoding: AdminJSON.encode(report, isPretty: true), as: UTF8.self), terminator: "")

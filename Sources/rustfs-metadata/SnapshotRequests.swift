@@ -5,6 +5,7 @@ import FileSystem
 import Metadata
 import NIOHTTP1
 import Replication
+import S3API
 
 /// Has snapshots written to files, and restored from them, as the administration interface asks.
 struct SnapshotRequests: SnapshotAdministration {
@@ -13,8 +14,13 @@ struct SnapshotRequests: SnapshotAdministration {
 
     var export: SnapshotExportDocument? { exporter.progress.map { SnapshotExportDocument($0) } }
 
+    func lostObjects(from start: Int) -> [LostObjectDocument] {
+        (exporter.progress?.lost ?? []).dropFirst(start).prefix(LostObjectDocument.pageCountMax).map { LostObjectDocument($0) }
+    }
+
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
         var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
+        backup.skipsLost = request.skipLost ?? false
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
         if request.consistency != .eventual { try await awaitNewestState() }
         do throws(BackupError) {
@@ -66,8 +72,7 @@ struct SnapshotRequests: SnapshotAdministration {
         case .stopped: (.serviceUnavailable, "Stopping")
         case .spaceMissing: (.insufficientStorage, "NoSpace")
         case .foreign, .unknownVersion, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies, .notEmpty,
-            .interrupted,
-            .inUse, .bodyStore, .fileSystem, .store:
+            .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store:
             (.internalServerError, "Failed")
         }
     }
@@ -84,6 +89,18 @@ extension SnapshotExportDocument {
         self.init(
             path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
             bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
+        if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
+        if !progress.lost.isEmpty { lostCount = progress.lost.count }
+    }
+}
+
+extension LostObjectDocument {
+    init(_ lost: LostObject) {
+        self.init(bucket: lost.bucket, key: "\(lost.key)", size: lost.size)
+        switch lost.kind {
+        case .version(let id): versionId = id.text
+        case .part(let upload, let number): (uploadId, partNumber) = (upload.text, number)
+        }
     }
 }
 

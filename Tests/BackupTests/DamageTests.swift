@@ -34,7 +34,7 @@ struct CraftedBackup {
         unsafe withUnsafeBytes(of: value.littleEndian) { unsafe bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
     }
 
-    private func checksum(_ range: Range<Int>) -> UInt32 { unsafe bytes[range].withUnsafeBytes { unsafe CRC32C.checksum($0) } }
+    func checksum(_ range: Range<Int>) -> UInt32 { unsafe bytes[range].withUnsafeBytes { unsafe CRC32C.checksum($0) } }
 }
 
 @Suite("Damaged and foreign files are known", .timeLimit(.minutes(10)))

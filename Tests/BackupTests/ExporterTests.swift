@@ -161,6 +161,7 @@ struct ExporterTests {
                 Issue.record("\(String(describing: error))")
                 return
             }
+            #expect(error.map { "\($0)" }?.contains("--skip-lost") == true)
             // Without data it is not needed.
             _ = try await engine.createSnapshot(to: path, withData: false)
         }

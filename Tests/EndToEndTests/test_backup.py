@@ -11,9 +11,11 @@ import threading
 
 import pytest
 
+from support import admin
 from support.backups import ask, create, inspect, progress, restore, run
 from support.admin import rustfs_admin
-from support.bodies import BLOCK_BYTES, get, put, wait_for_same_bodies
+from support.bodies import BLOCK_BYTES, bodies, complete_upload, flip_block, get, new_upload, put, put_part, wait_for_same_bodies
+from support.bulk import put_many
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -416,3 +418,106 @@ def test_the_command_writes_one_and_says_what_came_of_it(own_cluster):
         assert refused.code == code and refused.err, refused
     absent = rustfs_admin("metadata", "snapshot", "create", "--path", "/nowhere/at/all.snap", node=node)
     assert absent.code != 0 and "/nowhere/at" in absent.err, absent
+
+
+def test_the_command_says_what_a_file_lacks(own_cluster):
+    cluster = own_cluster(1)
+    node = start(cluster, local(cluster))
+
+    def write(name, *options):
+        done = rustfs_admin("metadata", "snapshot", "create", "--path", cluster.directory / name, *options, node=node)
+        assert done.code == 0, done
+        return done
+
+    assert write("empty.snap").err == ""
+    fill(node)
+    without, whole = write("without.snap"), write("whole.snap", "--with-data")
+    assert "warning" in without.err and "(3 in all)" in without.err and "--with-data" in without.err
+    assert whole.err == "" and "master key" in whole.out and "master key" in without.out
+    told = write("told.snap", "--output", "json")
+    assert told.document["bodies_omitted"] == 3 and told.err == without.err
+
+
+def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own_cluster):
+    cluster = own_cluster().start()
+    survivor, path = cluster.nodes[0], cluster.directory / "rest.snap"
+    contents = fill(survivor)
+
+    def new_file(write):
+        before = bodies(survivor)
+        result = write()
+        (name,) = wait_until(lambda: bodies(survivor).keys() - before.keys(), 30, "the body is there")
+        return bodies(survivor)[name], result
+
+    gone, _ = new_file(lambda: put(survivor, f"/{BUCKET}/before", os.urandom(200 * KIB)))
+    renaming = {"x-amz-rename-source": f"/{BUCKET}/before"}
+    assert put(survivor, f"/{BUCKET}/re\nnamed", b"", headers=renaming, query="renameObject=").status == 200
+    upload = new_upload(survivor, f"/{BUCKET}/parts")
+    tags = {1: put_part(survivor, f"/{BUCKET}/parts", upload, 1, os.urandom(5 * MIB))}
+    damaged, tags[2] = new_file(lambda: put_part(survivor, f"/{BUCKET}/parts", upload, 2, os.urandom(300 * KIB)))
+    assert complete_upload(survivor, f"/{BUCKET}/parts", upload, tags).status == 200
+    upload = new_upload(survivor, f"/{BUCKET}/unfinished")
+    part, _ = new_file(lambda: put_part(survivor, f"/{BUCKET}/unfinished", upload, 1, os.urandom(200 * KIB)))
+    wait_for_same_bodies(cluster.nodes, 7)
+    for node in cluster.nodes[1:]:
+        node.kill()
+    gone.unlink(), part.unlink(), flip_block(damaged, 1)
+
+    command = ("metadata", "snapshot", "create", "--path", path, "--consistency", "eventual")
+    refused = rustfs_admin(*command, "--with-data", node=survivor)
+    assert refused.code == 1 and "--skip-lost" in refused.err and not path.exists(), refused
+    assert rustfs_admin(*command, "--skip-lost", node=survivor).code == 64
+    assert ask(survivor, {"path": str(path), "skip_lost": True})[0] == 400
+    done = rustfs_admin(*command, "--with-data", "--skip-lost", node=survivor)
+    assert done.code == 0 and "(3 in all)" in done.err, done
+    assert [line for line in done.out.splitlines() if line.startswith("lost")] == [
+        f'lost      bucket {BUCKET}, key "parts", version null, {5 * MIB + 300 * KIB} bytes',
+        f'lost      bucket {BUCKET}, key "re\\nnamed", version null, {200 * KIB} bytes',
+        f'lost      bucket {BUCKET}, key "unfinished", part 1 of upload {upload}, {200 * KIB} bytes',
+    ]
+    # Anybody may read the status, and it has no keys.
+    assert survivor.status()["snapshot_export"]["lost_count"] == 3 and "unfinished" not in str(survivor.status()) + survivor.log()
+    assert [lost["key"] for lost in admin.ask(survivor, "GET", "/metadata/snapshots?lost_from=2")[1]["lost"]] == ["unfinished"]
+    assert admin.ask(survivor, "GET", "/metadata/snapshots?lost_from=-1")[0] == 400
+    cluster.close()
+
+    another = own_cluster()
+    assert inspect(path)["bodies"] == 3 and restore(path, another.nodes[0].data).returncode == 0
+    another.start(seconds=120)
+    wait_until(
+        lambda: all(peer["role"] in ("leader", "follower") for peer in another.nodes[0].status()["nodes"]), 120, "all three vote")
+    wait_for_same_bodies(another.nodes, 3)
+    node = another.nodes[2]
+    expect(node, contents)
+    assert get(node, f"/{BUCKET}/parts").status == get(node, f"/{BUCKET}/re\nnamed").status == 404
+    tags = {1: put_part(node, f"/{BUCKET}/unfinished", upload, 1, b"again")}
+    assert complete_upload(node, f"/{BUCKET}/unfinished", upload, tags).status == 200
+    # An ordinary file: a running cluster takes it, too.
+    back = rustfs_admin("metadata", "snapshot", "restore", "--path", path, "--yes", node=node)
+    assert back.code == 0 and get(node, f"/{BUCKET}/unfinished").status == 404, back
+    another.wait_until_equal()
+
+
+def test_the_list_of_lost_objects_is_whole_however_long(own_cluster):
+    cluster = own_cluster(1)
+    node, path = start(cluster, local(cluster)), cluster.directory / "none-left.snap"
+    names = [f"{number:04}" for number in range(1010)]
+    assert put(node, f"/{BUCKET}", b"").status == 200
+    put_many(node.s3_port, BUCKET, names, bytes(128 * KIB + 1))
+    for body in bodies(node).values():
+        body.unlink()
+    done = rustfs_admin("metadata", "snapshot", "create", "--path", path, "--with-data", "--skip-lost", "--output", "json", node=node)
+    assert done.code == 0 and [lost["key"] for lost in done.document["lost"]] == names, done.err
+    assert inspect(path)["objects"] == 0
+
+
+def test_a_file_without_data_gives_its_small_objects_on_request(file, own_cluster, workspace):
+    cluster = own_cluster(1)
+    node = local(cluster)
+    assert "--skip-lost" in restore(workspace / "without.snap", node.data).stderr
+    done = restore(workspace / "without.snap", node.data, "--skip-lost")
+    assert done.returncode == 0, done.stderr
+    assert [line.split('"')[1] for line in done.stdout.splitlines() if line.startswith("lost")] == ["kept/4", "kept/5", "kept/6"]
+    start(cluster, node)
+    assert [get(node, f"/{BUCKET}/kept/{number}").status for number in range(7)] == [200] * 4 + [404] * 3
+    create(node, cluster.directory / "healthy.snap")

@@ -226,7 +226,7 @@ extension MetadataStateMachine {
 
     /// Gives up the bytes of a version whose record goes or is overwritten.
     /// - Parameter keepsInline: the next version's inline bytes are about to be written over this one's.
-    private func releaseContent(
+    func releaseContent(
         of version: StoredVersion, keepsInline: Bool,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
