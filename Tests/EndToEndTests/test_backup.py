@@ -4,6 +4,7 @@ import hashlib
 import itertools
 import os
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -436,6 +437,38 @@ def test_the_command_says_what_a_file_lacks(own_cluster):
     assert whole.err == "" and "master key" in whole.out and "master key" in without.out
     told = write("told.snap", "--output", "json")
     assert told.document["bodies_omitted"] == 3 and told.err == without.err
+
+
+def test_a_backup_that_is_restored_on_every_node_gives_one_cluster_or_none(file, own_cluster):
+    cluster = own_cluster()
+    kept, *others = reversed(cluster.nodes)
+    for node in cluster.nodes:
+        assert restore(file, node.data).returncode == 0
+
+    def says(node, words):
+        wait_until(lambda: words in node.admin("/health/ready")[1] and words in node.log(), 60, node.log)
+        assert not node.is_ready() and "cluster_id" not in node.status()
+
+    says(kept.start(), "Start nodes 1, 2 with an empty directory")
+    for node in others:
+        node.start()
+    for node in cluster.nodes:
+        says(node, "empty their directories and start them again")
+    for node in others:
+        assert node.stop() == 0
+        shutil.rmtree(node.data)
+        node.start()
+    cluster.wait_until_ready(120)
+    wait_until(lambda: all(peer["role"] in ("leader", "follower") for peer in kept.status()["nodes"]), 120, "all three vote")
+    locks = [put(node, f"/{BUCKET}/lock", b"mine", headers={"If-None-Match": "*"}).status for node in cluster.nodes]
+    assert locks == [200, 412, 412]
+    wait_for_same_bodies(cluster.nodes, 3)
+
+    # The backup in the place of a member's lost disk is no second cluster either.
+    kept.kill()
+    shutil.rmtree(kept.data)
+    assert restore(file, kept.data).returncode == 0
+    says(kept.start(), "a cluster exists already on nodes 1, 2")
 
 
 def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own_cluster):

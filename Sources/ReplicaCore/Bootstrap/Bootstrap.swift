@@ -2,7 +2,7 @@ import Checksum
 import Metadata
 package import Raft
 
-/// How far an empty node is on its way into a cluster.
+/// How far a node without a cluster is on its way into a cluster.
 package enum BootstrapState: Hashable, Sendable {
     /// These configured nodes were not heard from, or have not heard of the same starts of all.
     case gathering(missing: [NodeID])
@@ -10,6 +10,8 @@ package enum BootstrapState: Hashable, Sendable {
     case differentConfiguration(NodeID)
     /// Two disks have spoken under that node's id. Nothing is founded before this node is started again.
     case twoDisks(NodeID)
+    /// This node has data, and may not found a cluster with it yet.
+    case withData(FoundingObstacle)
     /// The genesis is being written.
     case founding
     /// A cluster exists, or none is configured here: the node waits to be added.
@@ -45,6 +47,8 @@ package struct Bootstrap: Sendable {
     private var reports: [(node: NodeID, seen: [Founder])] = []
     private var differing: NodeID?
     private var twoDisks: NodeID?
+    /// Set on a node that has data. It takes no part in the agreement of empty nodes, and follows these rules instead.
+    var soleFounder: SoleFounder?
 
     /// - Precondition: the configured nodes are sorted, each once, this one among them.
     init(own: Founder, nodes: [ConfiguredNode]) {
@@ -57,13 +61,15 @@ package struct Bootstrap: Sendable {
     var others: [NodeID] { nodes.map(\.node).filter { $0 != own.node } }
 
     package var state: BootstrapState {
+        if let soleFounder { return soleFounder.state }
         if let twoDisks { return .twoDisks(twoDisks) }
         if let differing { return .differentConfiguration(differing) }
         return .gathering(missing: others.filter { node in !reports.contains { $0.node == node && $0.seen == seen } })
     }
 
     var report: BootstrapReport {
-        BootstrapReport(configurationFingerprint: fingerprint, state: .empty(seen: seen))
+        BootstrapReport(
+            configurationFingerprint: fingerprint, state: soleFounder.map { .member($0.genesis) } ?? .empty(seen: seen))
     }
 
     /// Takes a report of another node. - Returns: what to do, if that is clear now.

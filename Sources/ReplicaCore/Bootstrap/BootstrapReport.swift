@@ -6,7 +6,8 @@ package struct BootstrapReport: Hashable, Sendable {
     package enum State: Hashable, Sendable {
         /// Its disk is empty. These starts of configured nodes it has heard of, its own among them, sorted by node.
         case empty(seen: [Founder])
-        /// Its disk belongs to the cluster that began like this.
+        /// Its disk belongs to the cluster that began like this. Without a cluster in the envelope: it has data, and
+        /// proposes to begin like this (`SoleFounder`).
         case member(Genesis)
     }
 

@@ -3,6 +3,7 @@ import Raft
 /// How an empty node, or one that was alone, gets into a cluster.
 extension LocalNode {
     mutating func takeWhileEmpty(_ envelope: PeerEnvelope) {
+        if soleFounder != nil { return takeWithData(envelope) }
         let sender = envelope.from.node
         switch envelope.message {
         case .bootstrap(let report): receive(report, from: envelope.from)
@@ -59,7 +60,12 @@ extension LocalNode {
         }
     }
 
-    mutating func waitToBeAdded() {
+    /// A member knows another disk under this node's id, so a cluster exists.
+    mutating func learnOfCluster(from member: NodeID) {
+        if soleFounder == nil { waitToBeAdded() } else { heard(.cluster, of: member) }
+    }
+
+    private mutating func waitToBeAdded() {
         phase = .waiting
         effects.append(.note(.bootstrap(.waiting)))
     }
@@ -92,6 +98,34 @@ extension LocalNode {
     }
 }
 
+/// The way of a node that has data. It never waits to be added: a leader would take it for empty.
+extension LocalNode {
+    var soleFounder: SoleFounder? {
+        if case .bootstrapping(let bootstrap) = phase { bootstrap.soleFounder } else { nil }
+    }
+
+    private mutating func takeWithData(_ envelope: PeerEnvelope) {
+        let sender = envelope.from.node
+        if envelope.cluster != nil { return heard(.cluster, of: sender) }
+        if case .bootstrap(let report) = envelope.message {
+            if case .empty = report.state { heard(.nothing, of: sender) } else { heard(.data, of: sender) }
+        } else if case .status(let status) = envelope.message, status.isEmpty, status.applied == .zero {
+            peers.took(status, from: sender, commit: core.commit)
+            heard(.nothing, of: sender)
+        }
+    }
+
+    private mutating func heard(_ holding: SoleFounder.Holding, of node: NodeID) {
+        guard case .bootstrapping(var bootstrap) = phase, var founder = bootstrap.soleFounder else { return }
+        let before = founder.state
+        founder.heard(holding, of: node)
+        if founder.mayFound { return found(founder.genesis) }
+        bootstrap.soleFounder = founder
+        phase = .bootstrapping(bootstrap)
+        if founder.state != before { effects.append(.note(.bootstrap(founder.state))) }
+    }
+}
+
 extension ReplicaStart {
     /// Where a node whose state belongs to no cluster begins.
     var emptyPhase: LocalNode.Phase {
@@ -100,10 +134,13 @@ extension ReplicaStart {
         let isAlone = configured.count == 1 && configured[0].node == own.node
         if state.applied > .zero || isAlone {
             // What is here must not be outvoted by nodes that have nothing: it is the only voter, and adds the others itself.
-            return .founding(
-                Genesis(
-                    cluster: ClusterID(fingerprint: [own]), index: max(state.applied, LogIndex(1)),
-                    configuration: Configuration(voters: [own.node]), members: [Member(own.identity, address: address)]))
+            let genesis = Genesis(
+                cluster: ClusterID(fingerprint: [own]), index: max(state.applied, LogIndex(1)),
+                configuration: Configuration(voters: [own.node]), members: [Member(own.identity, address: address)])
+            var bootstrap = Bootstrap(own: own, nodes: configured)
+            if bootstrap.others.isEmpty { return .founding(genesis) }
+            bootstrap.soleFounder = SoleFounder(genesis, others: bootstrap.others)
+            return .bootstrapping(bootstrap)
         }
         guard configured.contains(where: { $0.node == own.node }) else { return .waiting }
         return .bootstrapping(Bootstrap(own: own, nodes: configured))

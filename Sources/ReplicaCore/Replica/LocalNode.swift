@@ -87,6 +87,7 @@ package struct LocalNode: Sendable {
         core.retire(upTo: restore.settled)
         emitContacts()
         if case .founding(let genesis) = phase { effects.append(.log(.found(genesis))) }
+        if let soleFounder { effects.append(.note(.bootstrap(soleFounder.state))) }
     }
 
     var id: NodeID { identity.node }
@@ -170,7 +171,7 @@ package struct LocalNode: Sendable {
         case .bootstrapping, .waiting, .member: effects.append(.note(.refusedBy(sender, refusal)))
         }
         // A member knows another disk under this id: a cluster exists, and has not founded itself with this one.
-        if case .bootstrapping = phase, refusal == .wrongIncarnation { waitToBeAdded() }
+        if case .bootstrapping = phase, refusal == .wrongIncarnation { learnOfCluster(from: sender) }
         // A removed node hears nothing of the log any more, not even that it was removed.
         if isMember, refusal == .removed, genesis != nil, !core.configuration.members.hasSorted(id) { doubtMembership() }
     }

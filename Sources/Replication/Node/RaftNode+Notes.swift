@@ -80,6 +80,10 @@ extension RaftNode {
             logger.error(
                 "Two disks have spoken under one node's id: start this node again when only one is left",
                 metadata: ["peer": "\(node.rawValue)"])
+        case .withData(let obstacle):
+            logger.log(
+                level: obstacle.isPassing ? .notice : .error, "This node has data, and does not found a cluster yet",
+                metadata: ["reason": "\(obstacle)"])
         case .founding: logger.notice("The cluster is founded")
         case .waiting: logger.notice("This node is empty and waits to be added to the cluster")
         }

@@ -148,7 +148,10 @@ extension RaftNode {
     private func condition(_ core: RaftCore) -> (RaftNodeStatus.State, String?) {
         if let stopReason { return (.stopped, "\(stopReason)") }
         switch replica.local.phase {
-        case .bootstrapping, .founding: return (.bootstrapping, "the cluster is not founded yet")
+        case .bootstrapping(let bootstrap):
+            if case .withData(let obstacle) = bootstrap.state { return (.bootstrapping, "\(obstacle)") }
+            fallthrough
+        case .founding: return (.bootstrapping, "the cluster is not founded yet")
         case .waiting: return (.waiting, "this node waits to be added to a cluster")
         case .stopped(let reason): return (.stopped, "\(reason)")
         case .member: break

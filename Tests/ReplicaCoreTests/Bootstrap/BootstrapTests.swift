@@ -122,8 +122,8 @@ struct BootstrapTests {
         #expect(leader.outcomes[token] == .unknown(.timedOut))
     }
 
-    @Test("A node that was alone is the only voter at first, keeps what it has, and takes the others in by itself")
-    func migrated() throws {
+    /// A node with the data of a single node, as after a restore.
+    static func withData(_ id: UInt64, incarnation: UInt64? = nil) throws -> TestNode {
         let store = InMemoryStore(families: KeySchema.families)
         var machine = try MetadataStateMachine(loading: store.makeSnapshot())
         let transaction = store.makeTransaction()
@@ -135,17 +135,67 @@ struct BootstrapTests {
         }
         machine.finishBatch(in: transaction)
         try store.commit(transaction, durability: .synced)
+        return TestNode(
+            NodeID(id), incarnation: incarnation ?? 100 + id, configured: configured, settings: TestCluster.settings,
+            store: store)
+    }
+
+    static func state(_ node: TestNode) -> BootstrapState? {
+        if case .bootstrapping(let bootstrap)? = node.replica?.local.phase { bootstrap.state } else { nil }
+    }
+
+    @Test(
+        "Nodes of which several have data found nothing, whenever they start, until only one has",
+        arguments: [[1, 2, 3], [3, 1], [2, 3]] as [[UInt64]], [0, 5000] as [UInt64])
+    func severalWithData(ids: [UInt64], pause: UInt64) throws {
         let cluster = TestCluster()
-        let alone = try cluster.add(
-            TestNode(NodeID(1), incarnation: 101, configured: Self.configured, settings: TestCluster.settings, store: store))
-        try cluster.awaitLeader()
-        #expect(Self.genesis(alone)?.index == LogIndex(6))
-        #expect(alone.replica?.local.core.configuration.voters == [NodeID(1)])
-        try cluster.putAndWait("alone", 1, on: alone)
+        // The empty one first: with it, each of the others has a majority.
+        for id: UInt64 in [1, 2, 3] where !ids.contains(id) { try cluster.add(Self.node(id)) }
+        for id in ids {
+            try cluster.add(Self.withData(id))
+            cluster.run(milliseconds: pause)
+        }
+        cluster.run(milliseconds: 5000)
+        #expect(cluster.nodes.allSatisfy { Self.genesis($0) == nil })
+        for id in ids {
+            let expected = BootstrapState.withData(.othersHaveData(ids.filter { $0 != id }.sorted().map { NodeID($0) }))
+            #expect(Self.state(cluster[id]) == expected && cluster[id].notes.contains(.bootstrap(expected)))
+        }
+        for id in ids.dropFirst() {
+            cluster[id].crash()
+            try cluster.replace(id, by: Self.node(id, incarnation: 200 + id))
+        }
+        try cluster.run { cluster[ids[0]].replica?.local.core.configuration.voters.count == 3 }
+        try cluster.settle()
+        #expect(cluster.nodes.allSatisfy { Self.genesis($0)?.index == LogIndex(6) })
+    }
+
+    @Test("A backup that is restored in the place of a member founds no second cluster, even while it is cut off")
+    func besideCluster() throws {
+        let cluster = try TestCluster.ready(3)
+        cluster[1].crash()
+        cluster.isolated = [NodeID(1)]
+        try cluster.replace(1, by: Self.withData(1, incarnation: 999))
+        cluster.run(milliseconds: 5000)
+        #expect(Self.state(cluster[1]) == .withData(.unheard([NodeID(2), NodeID(3)])))
+        cluster.isolated = []
+        cluster.run(milliseconds: 5000)
+        #expect(Self.state(cluster[1]) == .withData(.clusterExists([NodeID(2), NodeID(3)])))
+    }
+
+    @Test("A node that was alone is the only voter at first, keeps what it has, and takes the others in by itself")
+    func migrated() throws {
+        let cluster = TestCluster()
+        let alone = try cluster.add(Self.withData(1))
         // Without a connection of its own it could not answer them.
         #expect(alone.contacts.map(\.node) == [NodeID(2), NodeID(3)])
-        // Two empty nodes must not outvote the data.
+        #expect(alone.notes.contains(.bootstrap(.withData(.unheard([NodeID(2), NodeID(3)])))))
         for id: UInt64 in [2, 3] { try cluster.add(Self.node(id)) }
+        try cluster.awaitLeader()
+        #expect(Self.genesis(alone)?.index == LogIndex(6))
+        // Two empty nodes must not outvote the data.
+        #expect(Self.genesis(alone)?.configuration.voters == [NodeID(1)])
+        try cluster.putAndWait("alone", 1, on: alone)
         try cluster.run { alone.replica?.local.core.configuration.voters.count == 3 }
         // No node gets a vote without a word in the log.
         for (node, address) in [(NodeID(2), "node-2"), (NodeID(3), "node-3")] {

@@ -97,7 +97,7 @@ struct ReplicaStartTests {
 
     // A directory of a single node with objects: the log is empty, but the positions given with it were the state's, and the
     // core trapped.
-    @Test("A node that was alone founds a cluster behind what it has", arguments: [[1], [1, 2, 3]])
+    @Test("A node that was alone founds a cluster behind what it has, if no other is configured", arguments: [[1], []])
     func aloneBefore(configured: [UInt64]) throws {
         var stored = StoredLog()
         stored.applied = LogIndex(9)
