@@ -17,7 +17,7 @@ import types
 from support.cluster import Cluster
 from support.disk import SmallDisk
 
-from chaos import bodies, checks
+from chaos import bodies, checkpoints, checks
 from chaos.faults import KINDS, RARE, Faults, draw_schedule
 from chaos.workload import BUCKETS, History, Load
 
@@ -84,7 +84,7 @@ class Run:
         small = self.directory / f"disk-{SMALL_DISK_NODE}"
         try:
             # What is put and kept grows with the run.
-            self.small_disks[SMALL_DISK_NODE] = SmallDisk(small, size=f"{1024 + int(24 * self.options.minutes)}m")
+            self.small_disks[SMALL_DISK_NODE] = SmallDisk(small, size=f"{1024 + int(48 * self.options.minutes)}m")
         except Exception as error:
             kinds.remove("full-disk")
             print(f"chaos: no full disks in this run, a small file system cannot be mounted ({error})", flush=True)
@@ -95,10 +95,12 @@ class Run:
             replication={"request_timeout_ms": REQUEST_TIMEOUT_MILLISECONDS, "bodies": BODY_SETTINGS},
         )
         self.cluster.start()
-        for bucket in [*BUCKETS, bodies.BUCKET]:
+        for bucket in [*BUCKETS, bodies.BUCKET, checkpoints.BUCKET]:
             reply = self.cluster.nodes[0].client().request("PUT", f"/{bucket}")
             assert reply.status == 200, reply
-        self.faults = Faults(self.cluster, self.small_disks, self.note, self.options.seed)
+        self.checkpoints = checkpoints.Checkpoints(
+            self.cluster.nodes, self.history, self.directory / "backups", self.options.seed, self.note)
+        self.faults = Faults(self.cluster, self.small_disks, self.note, self.options.seed, self.checkpoints)
         self.load = Load(
             self.cluster.nodes, self.history, self.options.seed, self.options.clients, self.options.pause_ms / 1000)
         self.body_load = bodies.BodyLoad(
@@ -108,6 +110,7 @@ class Run:
             watcher.start()
         self.load.start()
         self.body_load.start()
+        self.checkpoints.start()
         seconds = self.options.minutes * 60
         self.play(
             draw_schedule(
@@ -130,6 +133,7 @@ class Run:
                 elif ending := self.faults.begin(item):
                     heapq.heappush(events, (now + item.end - item.begin, next(order), "end", ending))
             self.look_for_dead()
+            self.faults.kill_after_snapshots()
             time.sleep(0.02)
         for _, _, what, item in sorted(events, key=lambda event: event[:2]):
             if what == "end":
@@ -150,6 +154,7 @@ class Run:
             self.note(f"all are ready {time.monotonic() - began:.1f} s after the end of the faults")
         self.load.stop()
         self.body_load.stop()
+        self.checkpoints.stop()
         self.note("the clients have stopped")
 
     def has_repaired_rot(self):
@@ -172,7 +177,8 @@ class Run:
             self.body_verdict = checks.check_bodies(self.cluster, self.members, self.history, self.body_load)
             if self.faults.counts["rot"] and not self.has_repaired_rot():
                 self.rot_at_rest()
-            problems += [text for text in self.history.violations if text not in problems]
+        self.checkpoints.check(self.members)
+        problems += [text for text in self.history.violations if text not in problems]
         self.look_for_dead()
         for watcher in self.watchers:
             watcher.stopping.set()
@@ -208,6 +214,13 @@ class Run:
             self.problem("no node that was far behind has got a snapshot")
         if sum(count for (_, outcome), count in self.history.counts.items() if outcome == "done") < 10 * self.options.minutes:
             self.problem("hardly any write succeeded")
+        if not self.checkpoints.buckets or not self.checkpoints.users:
+            self.problem("no new bucket or no new user was acknowledged")
+        if self.checkpoints.counts["backups restored"] <= len(self.members):
+            self.problem("no backup was finished during the faults")
+        # A fault of the network may keep one of them from filling the store.
+        if counts["checkpoint"] >= 10 and not self.checkpoints.counts["backups in a flush"]:
+            self.problem("no backup began during a flush")
         if self.options.body_clients:
             self.check_body_evidence()
 
@@ -237,6 +250,7 @@ class Run:
         print(f"  starts        {({node.number: node.starts for node in self.cluster.nodes})}")
         installed = {node.number: node.log().count("A snapshot is the state now") for node in self.cluster.nodes}
         print(f"  snapshots     installed {installed}")
+        print(f"  checkpoints   {dict(self.checkpoints.counts)}, {len(self.checkpoints.buckets)} new buckets, {len(self.checkpoints.users)} new users")
         print(f"  bodies        {({watcher.node.number: dict(watcher.bodies) for watcher in self.watchers})}, rot on node {self.faults.rotting.number}")
         if hasattr(self, "body_verdict"):
             print(f"                {self.body_verdict}")

@@ -25,6 +25,7 @@ KINDS = {
     "loss": (3.0, 7.0),
     "full-disk": (3.0, 6.0),
     "rot": (0.1, 1.0),
+    "checkpoint": (4.0, 6.0),
     "wipe": (4.0, 4.0),
     "far-behind": (140.0, 140.0),
 }
@@ -33,7 +34,7 @@ RARE = ("wipe", "far-behind")
 # More than the log keeps behind a snapshot. A node takes one a minute at most, and none in its first minute: the others are not stopped.
 FAR_BEHIND_COUNT, FAR_BEHIND_BYTES = 1150, 128 * 1024
 FAR_BEHIND_BUCKET = "far-behind"
-STOPPING_PROCESSES = ("kill", "kill-all", "restart", "full-disk")
+STOPPING_PROCESSES = ("kill", "kill-all", "restart", "full-disk", "checkpoint")
 QUIET_SECONDS = (1.0, 3.0)
 # How often the leader is chosen where a fault wants one node.
 LEADER_SHARE = 0.6
@@ -57,6 +58,8 @@ class Fault:
 def draw_schedule(seed, seconds, kinds, wipe=False, far_behind_every=1200):
     """Faults by their begin. Every kind comes once before one comes again; the last seconds are quiet."""
     generator, numbers = random.Random(seed), itertools.count()
+    # Its window is a matter of milliseconds, so it gets three tries for each one of the others.
+    kinds = [*kinds, "checkpoint", "checkpoint"] if "checkpoint" in kinds else kinds
     schedule, bag, now = [], [], generator.uniform(*QUIET_SECONDS)
     while True:
         if not bag:
@@ -87,7 +90,8 @@ def draw_schedule(seed, seconds, kinds, wipe=False, far_behind_every=1200):
 class Faults:
     """Begins and ends faults on a cluster. One thread."""
 
-    def __init__(self, cluster, small_disks, note, seed):
+    def __init__(self, cluster, small_disks, note, seed, checkpoints):
+        self.checkpoints = checkpoints
         self.cluster, self.small_disks, self.note = cluster, small_disks, note
         self.counts, self.skipped = collections.Counter(), collections.Counter()
         self.rules = {}
@@ -169,6 +173,38 @@ class Faults:
             self.note("started all")
 
         return end
+
+    def checkpoint(self, fault):
+        """A node begins a backup while its store flushes, and is killed before the next flush could repair anything."""
+        node = self.choose(fault)
+        if node is None:
+            return None
+        self.note(f"flush and backup on node {node.number}")
+        self.busy[node.number] = fault.kind
+        stopping = threading.Event()
+        writer = threading.Thread(target=self.checkpoints.back_up_in_flush, args=(node, fault.generator, stopping), daemon=True)
+        writer.start()
+
+        def end():
+            stopping.set()
+            del self.busy[node.number]
+            self.kill_and_start(node, "its backup")
+            writer.join()
+
+        return end
+
+    def kill_after_snapshots(self):
+        """Not beside another fault of a process: the two would stop the cluster for longer than the schedule means to."""
+        while not self.checkpoints.to_kill.empty():
+            node = self.checkpoints.to_kill.get()
+            if not self.busy and node in self.running():
+                self.checkpoints.counts["kills after a Raft snapshot"] += 1
+                self.kill_and_start(node, "its Raft snapshot")
+
+    def kill_and_start(self, node, after):
+        node.kill()
+        node.start()
+        self.note(f"kill -9 node {node.number} after {after}, and started it")
 
     def far_behind(self, fault):
         """A node is down until the others have written more than their logs keep: it needs a snapshot then."""

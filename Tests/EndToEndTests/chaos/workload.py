@@ -20,6 +20,8 @@ BUCKETS = [f"chaos-{number}" for number in range(3)]
 KEYS_PER_BUCKET = 2
 EPOCH_SECONDS = 6
 BODY_BYTES = (64, 4096)
+# One value in so many has up to the most that the store keeps itself, so that it has to flush.
+INLINE_BYTES, LARGE_EVERY = 128 * 1024, 32
 CLIENT_TIMEOUT_SECONDS = 6
 CALLS = [("put", 30), ("get", 34), ("delete", 10), ("putIfAbsent", 8), ("putIfMatch", 8), ("deleteIfMatch", 2), ("list", 8)]
 UNSENT = Reply(0, {}, b"")
@@ -30,7 +32,8 @@ ENTRY = re.compile(r"<Key>([^<]*)</Key>.*?<ETag>&quot;([0-9a-f]{32})&quot;</ETag
 def body_of(value):
     """The only content that `value` ever stands for."""
     seed = hashlib.sha256(str(value).encode()).hexdigest().encode()
-    size = BODY_BYTES[0] + int(seed[:8], 16) % (BODY_BYTES[1] - BODY_BYTES[0] + 1)
+    most = INLINE_BYTES if value % LARGE_EVERY == 0 else BODY_BYTES[1]
+    size = BODY_BYTES[0] + int(seed[:8], 16) % (most - BODY_BYTES[0] + 1)
     return (seed * (size // len(seed) + 1))[:size]
 
 
