@@ -17,7 +17,7 @@ import types
 from support.cluster import Cluster
 from support.disk import SmallDisk
 
-from chaos import bodies, checkpoints, checks
+from chaos import bodies, checkpoints, checks, stores
 from chaos.faults import KINDS, RARE, Faults, draw_schedule
 from chaos.workload import BUCKETS, History, Load
 
@@ -178,6 +178,7 @@ class Run:
             if self.faults.counts["rot"] and not self.has_repaired_rot():
                 self.rot_at_rest()
         self.checkpoints.check(self.members)
+        problems += stores.check(self.cluster.nodes, self.members)
         problems += [text for text in self.history.violations if text not in problems]
         self.look_for_dead()
         for watcher in self.watchers:
