@@ -89,11 +89,13 @@ paths:
   /metadata/verify:
     post:
       summary: Compare the states of all members at one index of the log
-      description: The leader appends an empty entry. Every member reports the digest of its state at that entry.
+      description: |
+        The leader appends an empty entry. Every member reports the digest of its state at that entry. With `deep`, every member also reads
+        all its records and computes the digest anew; give it a timeout that is long enough for that.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
-        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+        content: { application/json: { schema: { type: object, additionalProperties: false, properties: { deep: { type: boolean, default: false } } } } }
       responses:
         "200": { description: The comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
         default: { $ref: "#/components/responses/Error" }
@@ -524,7 +526,7 @@ components:
         verdict:
           type: string
           enum: [equal, incomplete, different]
-          description: "`incomplete`: those that have told their digest agree, but not all have."
+          description: "`incomplete`: those that have told their digest agree, but not all have told it or finished their check. `different`: digests differ, or a store is damaged."
         nodes:
           type: array
           items:
@@ -535,6 +537,10 @@ components:
               id: { $ref: "#/components/schemas/NodeID" }
               digest: { type: string, minLength: 32, maxLength: 32 }
               agrees: { type: boolean, description: Whether it is the digest of most members; not there where no majority has one. }
+              records:
+                type: string
+                enum: [sound, damaged, checking, unknown]
+                description: "Only with `deep`. `checking`: the time was over first. `unknown`: the member is not heard from."
     Status:
       type: object
       required: [node_id, state, term, commit_index, applied_index, last_index, version, supported_version, digest, nodes, bodies]
@@ -582,6 +588,16 @@ components:
             new_node: { $ref: "#/components/schemas/NodeID" }
             step: { type: string, enum: [contacting, adding, catching_up, changing, taking_back] }
             step_ms: { type: integer, minimum: 0 }
+        store:
+          type: object
+          description: What this node knows of its own key-value store.
+          required: [checking, rebuilds]
+          additionalProperties: false
+          properties:
+            damage: { type: string, description: What a check has found; not there while the store is sound. }
+            checking: { type: boolean }
+            checked_ms_ago: { type: integer, minimum: 0, description: Not there before the first check of this store has ended. }
+            rebuilds: { type: integer, minimum: 0, description: Since the start. }
         bodies:
           type: object
           required: [missing, missing_bytes, unnamed, repaired, repaired_bytes, damaged_blocks, repaired_blocks, abandoned]

@@ -35,6 +35,23 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var isAlive: Bool { ["healthy", "lagging"].contains(status) }
     }
 
+    /// What the node knows of its own key-value store.
+    package struct Store: Codable, Sendable, Equatable {
+        /// What a check has found; nil: nothing.
+        package var damage: String?
+        package var checking: Bool
+        /// Nil: no check of this store has ended since the start.
+        package var checkedMsAgo: UInt64?
+        package var rebuilds: UInt64
+
+        package init(damage: String?, checking: Bool, checkedMsAgo: UInt64?, rebuilds: UInt64) {
+            self.damage = damage
+            self.checking = checking
+            self.checkedMsAgo = checkedMsAgo
+            self.rebuilds = rebuilds
+        }
+    }
+
     /// The operation on the members that is under way; only the leader knows of it.
     package struct Operation: Codable, Sendable, Equatable {
         package var kind: String
@@ -107,6 +124,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var nodes: [Node]
     package var operation: Operation?
     package var bodies: Bodies
+    /// Nil from a node of an earlier release.
+    package var store: Store?
     /// A snapshot that this node was asked to write to a file since it started.
     package var snapshotExport: SnapshotExportDocument?
     /// The restore that this node was asked for last.

@@ -138,7 +138,7 @@ extension RaftCore {
 
     private var canHandOutEntriesToApply: Bool {
         log.handedToApply < applicable && unapplied.byteCount < settings.unappliedByteCountMax && applyFetch == .idle
-            && !writes.isInstalling
+            && !writes.isInstalling && !holdsApplying
     }
 
     mutating func handOutEntriesToApply() {
@@ -176,6 +176,14 @@ extension RaftCore {
         leaveJointIfDue()
     }
 
+    /// Another state, which contains all entries up to that one, has replaced the state machine's. The log stays as it is, and with it all
+    /// that this node has promised.
+    package mutating func stateReplaced(upTo index: LogIndex) {
+        precondition(log.handedToApply <= index && index <= applicable, "a state that the log does not lead to")
+        log.handToApply(upTo: index)
+        applied(to: index)
+    }
+
     // MARK: Older entries
 
     /// Entries from the log, as asked for; none if the log does not have them any more, or not now. It is asked again at the next
@@ -186,7 +194,7 @@ extension RaftCore {
             guard applyFetch == .underWay else { return }
             applyFetch = entries.isEmpty ? .fruitless : .idle
             // A snapshot may have taken their place meanwhile.
-            if fetch.first == log.handedToApply.next, entries.first?.index == fetch.first {
+            if !holdsApplying, fetch.first == log.handedToApply.next, entries.first?.index == fetch.first {
                 handOut(settings.prefix(of: entries, byteCountMax: applyByteCountMax)[...])
             }
         case .peer(let node):

@@ -24,6 +24,8 @@ extension RaftCore {
             }
         case .readIndexResponse(_, let index):
             guard index <= .last else { throw .outOfRange(index.rawValue) }
+            // A leader confirms reads at an entry of its own term.
+            if message.term >= term, index <= log.commit { try validateCommitted(index, message.term) }
         case .heartbeatResponse, .vote, .voteResponse, .timeoutNow, .readIndex, .removed: break
         }
     }
@@ -69,8 +71,8 @@ extension RaftCore {
     }
 
     private func validateCommitted(_ index: LogIndex, _ entryTerm: Term) throws(MessageError) {
-        if let known = log.term(at: index), known != entryTerm {
-            throw .contradictsCommitted(index: index, commit: log.commit)
-        }
+        // Terms never fall, so an entry that the log has forgotten was of no later term than its base.
+        let agrees = log.term(at: index).map { $0 == entryTerm } ?? (entryTerm <= log.baseTerm)
+        guard agrees else { throw .contradictsCommitted(index: index, commit: log.commit) }
     }
 }

@@ -48,6 +48,8 @@ package struct RaftCore: Sendable {
     var responses: [Message] = []
     var unapplied = UnappliedBytes()
     var applyFetch = FetchState.idle
+    /// No further entries are handed to the state machine, which is about to be replaced (`stateReplaced`).
+    package var holdsApplying = false
     /// See `retire`.
     var retiredIndex = LogIndex.zero
 
@@ -88,6 +90,7 @@ package struct RaftCore: Sendable {
     package var lastTerm: Term { log.lastTerm }
     package var commit: LogIndex { log.commit }
     package var applied: LogIndex { log.applied }
+    package var handedToApply: LogIndex { log.handedToApply }
     package var durable: LogIndex { log.durable }
     /// The last entry that the log has forgotten.
     package var baseIndex: LogIndex { log.baseIndex }

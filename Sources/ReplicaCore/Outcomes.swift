@@ -31,6 +31,7 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
     case timedOut
     /// The node is no member of the cluster, or not yet.
     case notMember
+    case storeDamaged
     case stopped(StopReason)
 
     package var description: String {
@@ -39,6 +40,7 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
         case .tooLarge(let byteCount): "a write of \(byteCount) bytes is too large"
         case .timedOut: "no leader took the write in time"
         case .notMember: "this node belongs to no cluster"
+        case .storeDamaged: "this node's store is damaged"
         case .stopped(let reason): "this node has stopped: \(reason)"
         }
     }
@@ -80,6 +82,7 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The state here does not contain the index that was asked for.
     case behind(applied: LogIndex)
     case notMember
+    case storeDamaged
     case stopped(StopReason)
 
     package var description: String {
@@ -89,6 +92,7 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
         case .tooStale(let age): age.map { "the state here is \($0) ms old" } ?? "the age of the state here is unknown"
         case .behind(let applied): "the state here ends at index \(applied)"
         case .notMember: "this node belongs to no cluster"
+        case .storeDamaged: "this node's store is damaged"
         case .stopped(let reason): "this node has stopped: \(reason)"
         }
     }

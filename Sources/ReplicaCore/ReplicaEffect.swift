@@ -33,6 +33,11 @@ package enum ReplicaEffect: Sendable {
     case finishReception(SnapshotID)
     case abandonReception(SnapshotID)
 
+    /// Check the store as it is; `storeChecked` answers. A check that is still under way is of no use any more.
+    case checkStore(StoreCheck)
+    /// It has changed. Keep readers from a store that is withheld, and remember damage for the next start.
+    case storeHealth(StoreHealth)
+
     /// Whom to keep connections with: all members but this node, and who is about to become one.
     case connect([Contact])
     /// Role, term or leader changed.
@@ -78,6 +83,7 @@ package enum ReplicaNote: Sendable, Hashable {
     case snapshotSendFailed(to: NodeID, SnapshotAnswer.Result?)
     case snapshotReceptionFailed(ReceptionFailure)
     case snapshotFailed(detail: String)
+    case storeCheckFailed(detail: String)
     case sessionExpired(SessionID)
     case bootstrap(BootstrapState)
     /// This node has carried out, or refused, what no operator asked of it: for the audit.

@@ -44,6 +44,14 @@ package enum ReplicaEvent: Sendable {
     /// Bytes that the disk of the store has left.
     case freeSpace(UInt64)
 
+    // The store's integrity.
+    /// Answers `checkStore` of that number.
+    case storeChecked(UInt64, StoreCheck.Outcome)
+    /// An operator wants all members to check their stores at or after that entry. It is repeated for as long as the operator waits.
+    case checkStores(LogIndex)
+    /// Before any other event.
+    case recalled(StoreFinding)
+
     // Snapshots.
     case snapshotTaken(SnapshotDescription)
     case snapshotFailed(detail: String)
@@ -60,8 +68,8 @@ package enum ReplicaEvent: Sendable {
     case receptionFailed(SnapshotID, ReceptionFailure)
     /// Answers `sendChunk` where it could not be read.
     case chunkUnreadable(SnapshotID, to: NodeID)
-    /// Answers `install`: state and log begin at the snapshot, durably.
-    case installed(token: UInt64, InstalledState)
+    /// Answers `install`: state and log begin at the snapshot, durably. Without a token it answers `rebuild`, and the log is as it was.
+    case installed(token: UInt64?, InstalledState)
     case installFailed(detail: String)
 
     /// Answers `found`: the genesis is the state and the base of the log, durably.

@@ -36,6 +36,8 @@ package struct ReplicaSettings: Sendable {
     package var statusMilliseconds: UInt64 = 1000
     /// A node that says nothing for so long is called unreachable.
     package var unreachableMilliseconds: UInt64 = 3000
+    /// Between two checks of the store that nobody has asked for; nil: there are none.
+    package var scrubPeriodMilliseconds: UInt64? = 604_800_000
 
     package init() {}
 }

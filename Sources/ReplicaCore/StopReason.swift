@@ -8,6 +8,8 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     case applyFailed(String)
     /// A snapshot could not be put in the place of the state.
     case installFailed(String)
+    /// The node's history is not the cluster's. It may hold acknowledged writes that the others have lost, so nothing is repaired by itself.
+    case diverged(String)
 
     package var description: String {
         switch self {
@@ -16,6 +18,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .logFailed(let detail): "its log failed: \(detail)"
         case .applyFailed(let detail): "it cannot apply the log: \(detail)"
         case .installFailed(let detail): "it cannot install a snapshot: \(detail)"
+        case .diverged(let detail): "it has diverged from the cluster: \(detail)"
         }
     }
 }

@@ -33,5 +33,8 @@ extension ClusterStatusDocument {
                 scrub: bodies.scrub.map {
                     Bodies.Scrub(verifiedBytes: $0.verifiedByteCount, totalBytes: $0.totalByteCount)
                 }))
+        store = Store(
+            damage: status.store.health.damage, checking: status.store.isChecking,
+            checkedMsAgo: status.store.millisecondsSinceCheck, rebuilds: status.store.rebuildCount)
     }
 }

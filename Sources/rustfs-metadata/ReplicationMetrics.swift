@@ -29,6 +29,7 @@ extension PrometheusMetricsFactory {
                 Self.gauge("peers_connected", "Peers with an open control connection.", Double(status.transport.connected)),
             ]
             samples += Self.samples(of: status.load)
+            samples += Self.samples(of: status.store)
             samples += Self.samples(of: engine.keeper.status)
             for peer in status.peers {
                 let labels = [("node", "\(peer.id)")]
@@ -78,6 +79,16 @@ extension PrometheusMetricsFactory {
             samples.append(gauge("snapshot_reception_ratio", "How much has come of a snapshot that is received.", share))
         }
         return samples
+    }
+
+    private static func samples(of store: StoreStatus) -> [MetricSample] {
+        let age = store.millisecondsSinceCheck.map { milliseconds in
+            gauge("store_check_age_seconds", "Since all records of the store were last checked.", Double(milliseconds) / 1000)
+        }
+        return [
+            gauge("store_checking", "1 while the records of the store are being checked.", store.isChecking ? 1 : 0),
+            counter("store_rebuilds", "How often a snapshot has replaced a damaged store.", store.rebuildCount),
+        ] + (age.map { [$0] } ?? [])
     }
 
     private static func samples(of bodies: BodyKeeperStatus) -> [MetricSample] {

@@ -119,6 +119,8 @@ private struct FuzzedNode {
         case .openReception(let offer): replica.handle(.receptionOpened(offer.id, chunkCount: 0), at: now)
         case .storeChunk(let id, let number, _): replica.handle(.chunkStored(id, number: number), at: now)
         case .finishReception(let id): replica.handle(.receptionFailed(id, .damaged(detail: "none")), at: now)
+        case .checkStore(let check): replica.handle(.storeChecked(check.number, .sound), at: now)
+        case .storeHealth: preconditionFailure("no peer can make a sound store count as damaged")
         case .send(let envelope):
             precondition((try? PeerEnvelope(decoding: envelope.encoded())) != nil, "a node sends what its peers can read")
         case .complete, .completeRead, .completeCommand, .checkSnapshot, .releaseSnapshot, .sendChunk, .abandonReception,
@@ -134,7 +136,7 @@ private struct FuzzedNode {
             for entry in append.entries { entries[entry.index.rawValue] = entry }
             replica.handle(.logWritten(token: append.token), at: now)
         case .found(let genesis): replica.handle(.founded(genesis), at: now)
-        case .install: preconditionFailure("no reception is finished")
+        case .install, .rebuild: preconditionFailure("no reception is finished")
         case .compact, .join: break
         }
     }

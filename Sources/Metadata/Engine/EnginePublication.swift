@@ -6,16 +6,24 @@ package final class EnginePublication: Sendable {
     /// `nil` once the engine is closed.
     private let current: Mutex<EngineView?>
     private let bell = ViewBell()
+    private let isWithheld = Atomic<Bool>(false)
 
     package init(_ view: EngineView) {
         current = Mutex(view)
     }
 
-    /// - Throws: `.unavailable` after `close`.
+    /// - Throws: `.unavailable` after `close`, and while the views are withheld.
     package func view() throws(MetadataError) -> EngineView {
+        if isWithheld.load(ordering: .relaxed) { throw MetadataError(.unavailable, "this node's store is damaged") }
         guard let view = current.withLock({ $0 }) else { throw MetadataError(.unavailable, "the engine is closed") }
         return view
     }
+
+    /// Nobody may read a damaged store, or act on what it says. - Returns: whether it was withheld before.
+    package func withhold(_ isWithheld: Bool) -> Bool { self.isWithheld.exchange(isWithheld, ordering: .relaxed) }
+
+    /// Of the newest view, even if that is withheld; nil after `close`.
+    package var applied: AppliedRecord? { current.withLock { $0?.applied } }
 
     /// The last entry that the view has seen; nil after `close`.
     package var appliedIndex: UInt64? { current.withLock { $0?.applied.index } }

@@ -17,6 +17,15 @@ package enum MetadataStoreFailure: Error, Equatable, Sendable, CustomStringConve
         }
     }
 
+    /// The store holds something else than what was written to it.
+    package var isDamage: Bool {
+        switch self {
+        case .damaged: true
+        case .store(let error): error.code == .corruption
+        case .unsupportedSchema: false
+        }
+    }
+
     /// As the callers of the engine see it.
     package var metadataError: MetadataError {
         switch self {

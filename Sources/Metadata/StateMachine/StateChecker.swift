@@ -27,13 +27,15 @@ package struct StateChecker<Reader: KeyValueReader> {
     }
 
     let reader: Reader
+    let pause: () -> Bool
     var report = Report()
     /// By versions and parts, as `checkVersions` and `checkParts` found.
     var neededBodyCount = 0
 
+    /// - Parameter pause: is called between two records, and may take its time. When it returns false, the check throws `.closed`.
     /// - Throws: where the store cannot be read; a record that is damaged is a problem in the report.
-    package static func check(_ reader: Reader) throws(MetadataStoreFailure) -> Report {
-        var checker = StateChecker(reader: reader)
+    package static func check(_ reader: Reader, pause: @escaping () -> Bool = { true }) throws(MetadataStoreFailure) -> Report {
+        var checker = StateChecker(reader: reader, pause: pause)
         try checker.checkSystem()
         try checker.checkBuckets()
         try checker.checkVersions()
@@ -79,6 +81,7 @@ package struct StateChecker<Reader: KeyValueReader> {
             try cursor.seekToFirst()
         } catch { throw .store(error) }
         while cursor.isValid {
+            guard pause() else { throw .store(KeyValueStoreError(.closed, "the check was ended")) }
             let key = cursor.withKey { $0.copy(0..<$0.byteCount) }
             let outcome: Result<Record, RecordDamage> = cursor.withValue { value in
                 if RecordHash.counts(family, key) { report.digest.add(RecordHash.contribution(family, key, value)) }

@@ -11,6 +11,9 @@ package enum LogWork: Sendable {
     /// Put the received snapshot in the place of the state, and let the log begin behind it, with the hard state and the
     /// entries. `installed` or `installFailed` answers.
     case install(SnapshotID, LogAppend)
+    /// Put the received snapshot in the place of a damaged state. The log holds the snapshot's last entry durably, and stays as it is.
+    /// `installed` or `installFailed` answers.
+    case rebuild(SnapshotID)
     /// Make the genesis the state and the base of the log. `founded` answers.
     case found(Genesis)
 }
@@ -23,6 +26,7 @@ package enum LogWork: Sendable {
 ///     join              identity
 ///     found             state ─► identity ─► log ─► told
 ///     install           state ─► log ─► readers ─► told
+///     rebuild           state ─► readers ─► told
 ///
 /// The state comes first: the next start completes what a crash leaves behind it (`ReplicaStart.repair`,
 /// `ReplicatedState.foundedCluster`). An identity that names a cluster without a state would wait for others to send one, and
@@ -104,12 +108,9 @@ package struct LogPipeline: Sendable {
     }
 
     package mutating func installed(_ state: InstalledState) {
-        guard case .install? = steps.first, let token = installToken else {
-            preconditionFailure("no step waits for a snapshot")
-        }
-        installToken = nil
+        guard case .install? = steps.first else { preconditionFailure("no step waits for a snapshot") }
         (applied, handedToApply) = (state.state.applied, state.state.applied)
-        steps.append(.tell(.installed(token: token, state)))
+        steps.append(.tell(.installed(token: installToken.take(), state)))
         finishStep()
     }
 
@@ -134,6 +135,9 @@ package struct LogPipeline: Sendable {
             guard isIdle else { return }
             installToken = append.token
             steps = [.install(id), write(LogBatch(append)), .publish]
+        case .rebuild(let id):
+            guard isIdle else { return }
+            steps = [.install(id), .publish]
         case .found(let genesis):
             guard isIdle else { return }
             let log = write(LogBatch(beginningBehind: genesis.mark))

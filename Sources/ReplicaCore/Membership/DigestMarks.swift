@@ -20,6 +20,8 @@ struct DigestMarks: Sendable {
         if marks.count > Self.countMax { marks.removeFirst() }
     }
 
+    var newest: DigestMark? { marks.last }
+
     subscript(index: LogIndex) -> StateDigest? { marks.last { $0.index == index }?.digest }
 }
 

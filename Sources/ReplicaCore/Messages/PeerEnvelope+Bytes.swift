@@ -74,6 +74,7 @@ extension PeerMessage {
         case commandAnswer = 65
         case digestRequest = 66
         case digestAnswer = 67
+        case store = 68
     }
 
     package enum Limits {
@@ -92,6 +93,7 @@ extension PeerMessage {
         case .raft, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap,
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
+        case .store: 64
         case .commandAnswer: CommandAnswer.textByteCountMax
         }
     }

@@ -39,6 +39,7 @@ extension BytesReader {
         case .commandAnswer: return .commandAnswer(try readCommandAnswer())
         case .digestRequest: return .digestRequest(DigestRequest(index: try readIndex("index")))
         case .digestAnswer: return .digestAnswer(try readDigestAnswer())
+        case .store: return .store(try readStoreReport())
         }
     }
 
@@ -95,7 +96,7 @@ extension BytesReader {
         case .readIndex: return .readIndex(position: try readUInt64())
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
-        case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk,
+        case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
             .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
             preconditionFailure("a kind that is not of the core")
         }

@@ -50,6 +50,7 @@ extension [UInt8] {
         case .commandAnswer(let answer): append(answer)
         case .digestRequest(let request): append(request)
         case .digestAnswer(let answer): append(answer)
+        case .store(let report): append(report)
         }
     }
 

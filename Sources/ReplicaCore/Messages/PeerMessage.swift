@@ -47,6 +47,7 @@ package enum PeerMessage: Hashable, Sendable {
     case commandAnswer(CommandAnswer)
     case digestRequest(DigestRequest)
     case digestAnswer(DigestAnswer)
+    case store(StoreReport)
     /// Bytes that the sender's disk has left, for operators.
     case freeSpace(UInt64)
 
@@ -62,7 +63,7 @@ package enum PeerMessage: Hashable, Sendable {
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
         case .raft: .control
         case .snapshotChunk: .snapshot
-        case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status,
+        case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
             .control
         }

@@ -35,6 +35,9 @@ extension LocalNode {
     mutating func step(_ message: Message) {
         do throws(MessageError) { try core.step(message) } catch {
             effects.append(.note(.invalidMessage(from: message.from, error)))
+            if case .contradictsCommitted(let index, _) = error {
+                divergence = "node \(message.from) leads with another entry \(index) than the one that is committed here"
+            }
         }
     }
 

@@ -37,6 +37,9 @@ package struct LocalNode: Sendable {
 
     /// What this node lacks of the bodies.
     package internal(set) var bodies: BodyReport
+    package internal(set) var store = StoreHealth()
+    /// A leader has contradicted an entry that is committed here: the replica stops before it takes another event.
+    var divergence: String?
     /// On the disk of the store; nil: not known.
     var freeByteCount: UInt64?
     var peers = Peers()

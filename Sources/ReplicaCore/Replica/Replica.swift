@@ -31,6 +31,7 @@ package struct Replica: Sendable {
     private var verification = Verification()
     private var housekeeping = Housekeeping()
     private var commands = Commands()
+    package private(set) var integrity = Integrity()
 
     /// - Throws: if what the disk holds does not belong together; `ReplicaStart.repair` comes first.
     package init(_ begin: ReplicaStart, settings: ReplicaSettings) throws(ReplicaStartError) {
@@ -82,7 +83,11 @@ package struct Replica: Sendable {
         case .refusedBy(let node, let refusal): local.refused(refusal, by: node)
         case .turnedAway: local.doubtMembership()
         case .unreachable(let node): local.core.reportUnreachable(node)
+        case .propose(let proposal) where local.store.isWithheld:
+            local.effects.append(.complete(proposal.token, .refused(.storeDamaged)))
         case .propose(let proposal): proposals.propose(proposal, &local)
+        case .read(let request) where local.store.isWithheld:
+            local.effects.append(.completeRead(request.token, .failed(.storeDamaged)))
         case .read(let request): reads.read(request, &local)
         case .command(let token, let command): commands.take(token, command)
         case .ask(let token, let command, let deadline): commands.ask(token, command, deadline: deadline, &local)
@@ -95,6 +100,10 @@ package struct Replica: Sendable {
             local.take(report)
             membership.advance(&local)
         case .freeSpace(let byteCount): local.freeByteCount = byteCount
+        case .storeChecked(let number, let outcome): integrity.checked(number, outcome, &local)
+        case .checkStores(let index): integrity.askAll(toCheckAt: index, local)
+        case .recalled(.damaged(let damage)): integrity.recall(damage, &local)
+        case .recalled(.diverged(let detail)): stop(.diverged(detail))
         case .snapshotTaken(let description): snapshots.taken(description, &local)
         case .snapshotFailed(let detail): snapshots.failed(detail, &local)
         case .snapshotOutdated(let isUrgent): snapshots.renew(isUrgent: isUrgent, &local)
@@ -111,6 +120,7 @@ package struct Replica: Sendable {
             snapshots.logSizes.restart(at: genesis.index)
         case .stop: stop(.shutdown)
         }
+        if let detail = local.divergence { stop(.diverged(detail)) }
         settleCommands()
     }
 
@@ -154,11 +164,13 @@ package struct Replica: Sendable {
         case .commandAnswer(let answer): commands.receive(answer, from: sender, &local)
         case .digestRequest(let request): verification.receive(request, from: sender, &local)
         case .digestAnswer(let answer): verification.receive(answer, from: sender, &local)
+        case .store(let report): integrity.receive(report, from: sender, local)
         }
     }
 
     private mutating func applied(_ report: ApplyReport) {
         guard local.take(report) else { return }
+        if report.hasReplacedState { integrity.storeReplaced(&local) }
         if let mark = report.mark { verification.digests.add(mark) }
         proposals.applied(report, &local)
         reads.applied(&local)
@@ -167,10 +179,17 @@ package struct Replica: Sendable {
         snapshots.takeIfDue(&local)
     }
 
-    private mutating func installed(_ token: UInt64, _ installed: InstalledState) {
+    private mutating func installed(_ token: UInt64?, _ installed: InstalledState) {
         snapshots.installed(installed.state, &local)
         local.take(installed.state)
-        logWrites.written(upTo: token, &local)
+        if let token {
+            logWrites.written(upTo: token, &local)
+        } else {
+            local.core.stateReplaced(upTo: installed.state.applied)
+        }
+        // They are of a store that may have been damaged, and must not be held against the new one.
+        verification.digests = DigestMarks()
+        integrity.storeReplaced(&local)
         proposals.installed(installed, &local)
         reads.applied(&local)
         local.emitContacts()
@@ -193,6 +212,7 @@ package struct Replica: Sendable {
             commands.tick(&leadershipTransfer, &local)
             settleCommands()
             verification.advance(&local)
+            if let reason = integrity.tick(verification.digests, &snapshots, &local) { return stop(reason) }
         }
         local.reportNow()
         if local.hasBeenRemoved() { stop(.removed) }
@@ -307,7 +327,7 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .snapshotOutdated, .logFillsDisk, .receptionOpened,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

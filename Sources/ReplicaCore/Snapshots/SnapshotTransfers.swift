@@ -6,6 +6,8 @@ struct SnapshotTransfers: Sendable {
     struct Transfer: Sendable {
         let node: NodeID
         let offer: SnapshotOffer
+        /// It replaces a damaged store. The core knows nothing of it, since the follower's log goes on as usual.
+        let isRebuild: Bool
         /// The last sign of the receiver.
         var heardAt: ClockReading
         var offeredAt: ClockReading
@@ -36,12 +38,12 @@ struct SnapshotTransfers: Sendable {
 
     func transfer(to node: NodeID) -> Transfer? { transfers.first { $0.node == node } }
 
-    mutating func begin(_ offer: SnapshotOffer, to node: NodeID, at now: ClockReading) {
+    mutating func begin(_ offer: SnapshotOffer, to node: NodeID, isRebuild: Bool, at now: ClockReading) {
         transfers.removeAll { $0.node == node }
         broken.removeAll { $0.node == node }
         arriving.removeAll { $0.node == node }
         waiting.removeAll { $0 == node }
-        transfers.append(Transfer(node: node, offer: offer, heardAt: now, offeredAt: now))
+        transfers.append(Transfer(node: node, offer: offer, isRebuild: isRebuild, heardAt: now, offeredAt: now))
     }
 
     mutating func wait(_ node: NodeID) {

@@ -16,7 +16,7 @@ extension Snapshots {
             answer(offer, .unknownVersion, to: sender, &local)
             return
         }
-        guard !local.core.hasEntries(of: offer.mark) else {
+        guard local.core.needs(offer.mark) else {
             // The log goes on from here; so the core says.
             tellCore(offer.mark, from: sender, &local)
             answer(offer, .received, to: sender, &local)
@@ -136,14 +136,24 @@ extension Snapshots {
         guard let current = reception, current.stage == .whole, let leader = local.core.leader, leader != local.id else {
             return
         }
-        if local.core.hasEntries(of: current.offer.mark) {
+        let mark = current.offer.mark
+        if !local.core.needs(mark) {
             dropReception(&local)
+        } else if local.core.hasEntries(of: mark) {
+            // The log stays, and a crash must not leave a state beyond it. The next tick looks again.
+            guard local.core.durable >= mark.index else { return }
+            reception?.stage = .installing
+            reception?.keepsLog = true
+            local.effects.append(.log(.rebuild(current.id)))
         } else {
             reception?.stage = .installing
         }
-        tellCore(current.offer.mark, from: leader, &local)
+        tellCore(mark, from: leader, &local)
         answer(current.offer, .received, to: current.source, &local)
     }
+
+    /// A snapshot is about to replace the state alone: nothing may be applied until it has.
+    var isRebuilding: Bool { reception?.keepsLog == true }
 
     /// A snapshot has taken the place of the state.
     mutating func installed(_ state: ReplicatedState, _ local: inout LocalNode) {
@@ -157,8 +167,9 @@ extension Snapshots {
     }
 
     mutating func tickReception(_ local: inout LocalNode) {
+        offerWhole(&local)
         guard let current = reception, case .receiving(let chunk, let askedAt, isStoring: false) = current.stage else { return }
-        if local.core.hasEntries(of: current.offer.mark) {
+        if !local.core.needs(current.offer.mark) {
             dropReception(&local)
         } else if local.core.leader == current.source,
             local.now.milliseconds(since: askedAt) >= local.settings.snapshots.chunkRetryMilliseconds
@@ -171,4 +182,9 @@ extension Snapshots {
 extension RaftCore {
     /// Whether the log goes on from the snapshot, or is beyond it: the snapshot would not be installed.
     fileprivate func hasEntries(of mark: SnapshotMark) -> Bool { mark.index <= commit || term(at: mark.index) == mark.term }
+
+    /// The log does not lead to the snapshot; or it does, and the state is damaged and waits for one that is not older than itself.
+    fileprivate func needs(_ mark: SnapshotMark) -> Bool {
+        !hasEntries(of: mark) || holdsApplying && mark.index >= handedToApply && term(at: mark.index) == mark.term
+    }
 }

@@ -10,7 +10,7 @@ extension Snapshots {
             return
         }
         let current = transfers.transfer(to: follower)
-        if let current, current.offer.id == newest.id { return }
+        if let current, current.offer.id == newest.id, !current.isRebuild { return }
         let policy = local.settings.snapshots
         let hasRoom = transfers.count < policy.transferCountMax
         guard hasRoom || current != nil else {
@@ -19,12 +19,22 @@ extension Snapshots {
         }
         // The follower may have most of an older one, behind which the log still goes on.
         let broken = transfers.broken.first { $0.node == follower && $0.offer.mark.index >= local.core.sendingBase }
-        let offer =
-            broken?.offer
-            ?? SnapshotOffer(
-                term: local.core.term, mark: newest.mark, fingerprint: newest.id.fingerprint, byteCount: newest.byteCount,
-                chunkByteCount: policy.chunkByteCount, version: newest.version)
-        transfers.begin(offer, to: follower, at: local.now)
+        begin(broken?.offer ?? SnapshotOffer(newest, local), to: follower, isRebuild: false, &local)
+    }
+
+    /// The follower's store is damaged, and it has stopped applying at that entry. It asks until it has a new one.
+    mutating func offerRebuild(to follower: NodeID, containing index: LogIndex, _ local: inout LocalNode) {
+        let policy = local.settings.snapshots
+        guard transfers.transfer(to: follower) == nil, transfers.count < policy.transferCountMax,
+            rebuildOfferedAt.map({ local.now.milliseconds(since: $0) >= policy.chunkRetryMilliseconds }) ?? true
+        else { return }
+        guard let newest, newest.id.index >= max(index, local.core.sendingBase) else { return takeMissing(&local) }
+        rebuildOfferedAt = local.now
+        begin(SnapshotOffer(newest, local), to: follower, isRebuild: true, &local)
+    }
+
+    private mutating func begin(_ offer: SnapshotOffer, to follower: NodeID, isRebuild: Bool, _ local: inout LocalNode) {
+        transfers.begin(offer, to: follower, isRebuild: isRebuild, at: local.now)
         local.send(.snapshotOffer(offer), to: follower)
     }
 
@@ -87,7 +97,8 @@ extension Snapshots {
             return progress.match >= index || local.now.milliseconds(since: since) >= policy.silenceMilliseconds
         }
         for transfer in transfers.transfers {
-            if local.core.progress(of: transfer.node)?.state != .snapshot {
+            let progress = local.core.progress(of: transfer.node)
+            if transfer.isRebuild ? progress == nil : progress?.state != .snapshot {
                 // Its log has caught up with the snapshot, or it is no member any more.
                 endTransfer(to: transfer.node, isReceived: true, &local)
             } else if local.now.milliseconds(since: transfer.heardAt) >= policy.silenceMilliseconds {
@@ -105,5 +116,13 @@ extension Snapshots {
     mutating func endTransfers(_ local: inout LocalNode) {
         transfers.endAll()
         release(&local)
+    }
+}
+
+extension SnapshotOffer {
+    fileprivate init(_ snapshot: SnapshotDescription, _ local: LocalNode) {
+        self.init(
+            term: local.core.term, mark: snapshot.mark, fingerprint: snapshot.id.fingerprint, byteCount: snapshot.byteCount,
+            chunkByteCount: local.settings.snapshots.chunkByteCount, version: snapshot.version)
     }
 }

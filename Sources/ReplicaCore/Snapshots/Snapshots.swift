@@ -8,6 +8,8 @@ struct Snapshots: Sendable {
     private var held: [SnapshotDescription] = []
     /// One is being made.
     private var isTaking = false
+    /// The one that is being made is of a store that has been found damaged.
+    private var isTakingDamaged = false
     /// Operators who asked for the one that is being made.
     private var asking: [CommandCaller] = []
     /// When the last one was begun since the node has started; nil: none was.
@@ -23,6 +25,7 @@ struct Snapshots: Sendable {
     var logSizes: LogSizes
     /// On the leader.
     var transfers = SnapshotTransfers()
+    var rebuildOfferedAt: ClockReading?
     /// On a follower.
     var reception: SnapshotReception?
 
@@ -34,6 +37,7 @@ struct Snapshots: Sendable {
 
     mutating func tick(_ local: inout LocalNode) {
         if startedAt == nil { startedAt = local.now }
+        if local.store.isWithheld { withhold(&local) }
         takeIfDue(&local)
         tickTransfers(&local)
         tickReception(&local)
@@ -93,8 +97,8 @@ struct Snapshots: Sendable {
     }
 
     private mutating func take(_ local: inout LocalNode) {
-        guard !isTaking, reception?.stage != .installing else { return }
-        isTaking = true
+        guard !isTaking, reception?.stage != .installing, !local.store.isWithheld else { return }
+        (isTaking, isTakingDamaged) = (true, false)
         begunAt = local.now
         local.effects.append(.takeSnapshot)
     }
@@ -121,7 +125,8 @@ struct Snapshots: Sendable {
         answer(.snapshot(description.id), &local)
         guard description.id != newest?.id else { return }
         // A received one may have taken the place of the state that it shows.
-        guard description.id.index >= newestIndex(local), local.core.term(at: description.id.index) == description.id.term
+        guard !isTakingDamaged, description.id.index >= newestIndex(local),
+            local.core.term(at: description.id.index) == description.id.term
         else {
             local.effects.append(.releaseSnapshot(description.id))
             return
@@ -155,6 +160,16 @@ struct Snapshots: Sendable {
     mutating func retireNewest() {
         if let newest { held.append(newest) }
         newest = nil
+    }
+
+    /// The snapshots of a damaged store are damaged too.
+    private mutating func withhold(_ local: inout LocalNode) {
+        isTakingDamaged = isTaking
+        answer(.refused(.snapshotFailed("the store is damaged")), &local)
+        for transfer in transfers.transfers { local.core.reportSnapshot(transfer.node, isReceived: false) }
+        retireNewest()
+        for follower in transfers.waiting { local.core.reportSnapshot(follower, isReceived: false) }
+        endTransfers(&local)
     }
 
     /// Lets those go that no transfer needs any more.

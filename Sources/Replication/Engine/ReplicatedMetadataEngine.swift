@@ -257,7 +257,7 @@ extension ProposalOutcome {
                 switch rejection {
                 case .tooLarge: .limitExceeded
                 case .overloaded, .timedOut, .notMember: .timeout
-                case .stopped: .unavailable
+                case .stopped, .storeDamaged: .unavailable
                 }
             return .failure(MetadataError(code, "\(rejection)"))
         case .unknown(let doubt):
@@ -276,7 +276,7 @@ extension MetadataError {
             switch failure {
             case .tooStale, .behind: .staleRead
             case .overloaded, .timedOut, .notMember: .timeout
-            case .stopped: .unavailable
+            case .stopped, .storeDamaged: .unavailable
             }
         self.init(code, "\(failure)")
     }

@@ -139,7 +139,12 @@ final class Applier: Sendable {
     }
 
     /// What readers see; nil once it is closed.
-    var published: AppliedRecord? { (try? publication.view())?.applied }
+    var published: AppliedRecord? { publication.applied }
+
+    /// Keeps readers from the store, or lets them back. The bodies could not be compared with it meanwhile.
+    func withhold(_ isWithheld: Bool) {
+        if publication.withhold(isWithheld), !isWithheld { bodies.ledger.stateReplaced() }
+    }
 
     /// The store of now.
     var store: RocksDBStore { state.withLock { $0.store } }

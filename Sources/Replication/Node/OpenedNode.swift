@@ -108,7 +108,7 @@ extension RaftNode {
             let (log, recovered) = try openLog(configuration, contents, machine, storage, isKnown: isKnown)
             let stored = recovered.stored(applied: machine.appliedIndex)
             let newest = try failing(RaftNodeError.state) { () throws(StateStorageError) in try storage.newestSnapshot() }
-            let replica: Replica
+            var replica: Replica
             do throws(ReplicaStartError) {
                 replica = try Replica(
                     ReplicaStart(
@@ -117,6 +117,10 @@ extension RaftNode {
                         logByteCount: log.byteCount, seed: .random(in: 0 ... .max), bodies: .unknown),
                     settings: configuration.replica)
             } catch { throw RaftNodeError.start(error) }
+            let finding = try failing({ RaftNodeError.state(.fileSystem($0)) }) { () throws(FileSystemError) in
+                try storage.finding()
+            }
+            if let finding { replica.handle(.recalled(finding), at: BootClock.now) }
             configuration.logger.notice(
                 "The node is open",
                 metadata: [

@@ -47,7 +47,10 @@ extension RaftNode {
         case .applied(let report):
             log.applied(upTo: report.index)
             handle(.applied(report))
-        case .applyFailed(let failure): handle(.applyFailed(failure))
+        case .applyFailed(let failure):
+            // The next start rebuilds the store, where it would otherwise fail at the same entry.
+            if case .store(let cause) = failure, cause.isDamage { remember(.damaged(cause.description)) }
+            handle(.applyFailed(failure))
         case .founded: log.finished()
         case .installed(let state): log.installed(state)
         case .failed(let detail): handle(.installFailed(detail: detail))

@@ -42,6 +42,8 @@ extension RaftNode {
         case .snapshotReceptionFailed(let failure):
             logger.warning("A snapshot could not be received", metadata: ["error": "\(failure)"])
         case .snapshotFailed(let detail): logger.error("A snapshot could not be taken", metadata: ["error": "\(detail)"])
+        case .storeCheckFailed(let detail):
+            logger.warning("The store could not be checked, which is tried again", metadata: ["error": "\(detail)"])
         case .sessionExpired(let session):
             logger.warning("The session of this node has ended: a new one begins", metadata: ["start": "\(session.start)"])
         case .bootstrap(let state): write(state)

@@ -69,6 +69,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// Reads old entries of the log; everything of snapshots is done by the other one.
     let fetchThread: NIOThreadPool
     let snapshotThread: NIOThreadPool
+    let storeChecks = StoreChecks()
     let metrics: ReplicationMetrics
     let bodies: BodyExchange
     private let group: MultiThreadedEventLoopGroup
@@ -390,6 +391,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         try? await loop.submit { [self] in timer.take()?.cancel() }.get()
         await bodies.close()
         try? await loop.flatSubmit { [self] in transport.close() }.get()
+        await storeChecks.close()
         try? await fetchThread.shutdownGracefully()
         try? await snapshotThread.shutdownGracefully()
         // What follows blocks, and is followed by nothing.
@@ -436,6 +438,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case .releaseSnapshot(let id): onDisk { $0.release(id) }
         case .sendChunk(let id, let number, let receiver): sendChunk(id, number, to: receiver)
         case .openReception, .storeChunk, .finishReception, .abandonReception: receive(effect)
+        case .checkStore(let check): checkStore(check)
+        case .storeHealth(let health): take(health)
         case .connect(let contacts): connect(contacts)
         case .softState(let softState):
             metrics.softState(softState)
@@ -459,6 +463,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         leadership.store(false, ordering: .relaxed)
         if case .shutdown = reason { return }
         if case .removed = reason { leave() }
+        if case .diverged(let detail) = reason { remember(.diverged(detail)) }
         logger.critical("The replica has stopped: no more writes and linearizable reads", metadata: ["reason": "\(reason)"])
         // Its peers shall notice at once.
         transport.close().whenComplete { _ in }

@@ -63,6 +63,7 @@ package struct RaftNodeStatus: Sendable {
     package var operation: MembershipProgress?
     package var transport: TransportFigures
     package var load = Load()
+    package var store = StoreStatus()
 
     /// What waits, and what the log and the snapshots take.
     package struct Load: Sendable {
@@ -128,7 +129,7 @@ extension RaftNode {
             commitIndex: commit, applied: applied, lastIndex: last,
             version: replica.local.version.rawValue, supportedVersion: replica.local.settings.version.rawValue,
             peers: peers(core, applied), operation: replica.membershipProgress,
-            transport: transportFigures(bulkTraffic), load: load)
+            transport: transportFigures(bulkTraffic), load: load, store: storeStatus)
     }
 
     private var load: RaftNodeStatus.Load {
@@ -155,6 +156,11 @@ extension RaftNode {
         case .waiting: return (.waiting, "this node waits to be added to a cluster")
         case .stopped(let reason): return (.stopped, "\(reason)")
         case .member: break
+        }
+        if replica.local.store.isWithheld {
+            let isPossible = replica.local.version >= .deepVerification
+            let remedy = isPossible ? "is being rebuilt from a peer" : "will be rebuilt when all members are upgraded"
+            return (.recovering, "the store is damaged, and \(remedy)")
         }
         guard let leader = core.leader else { return (.recovering, "there is no leader") }
         // To a node that lacks much the leader tells a commit no higher than what that node has; its own applied index says more.

@@ -1,5 +1,6 @@
 import Addresses
 import Backup
+import BodyReplication
 package import FileSystem
 import FoundationEssentials
 import KeyValueStore
@@ -73,6 +74,7 @@ package enum EngineOpening {
         node.replica.snapshots.entryCountMax = cluster.logEntryCountMax
         node.replica.snapshots.intervalMilliseconds = cluster.snapshotIntervalMilliseconds
         node.replica.version = cluster.version
+        node.replica.scrubPeriodMilliseconds = cluster.bodyKeeper.scrubPeriodMilliseconds
         node.store.blockCacheBytes = configuration.cacheByteCount
         node.store.reservedBytes = Int(configuration.reservedByteCount)
         node.tls = try PeerTransportTLS(cluster)

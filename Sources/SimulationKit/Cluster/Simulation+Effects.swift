@@ -73,6 +73,11 @@ extension Simulation {
         case .storeChunk(let id, let number, let bytes): try storeChunk(id, number, bytes, node)
         case .finishReception(let id): finishReception(id, node)
         case .abandonReception(let id): if node.reception?.offer.id == id { node.reception = nil }
+        case .checkStore(let check):
+            let outcome = StoreCheck.Outcome(checking: node.store.makeSnapshot())
+            schedule(.work(node.reference, .replica(.storeChecked(check.number, outcome))), after: diskDelay(node, 500...5_000))
+        case .storeHealth(let health):
+            throw InvariantViolation(.equalStates, "the state of node \(node.id) contradicts itself: \(health.damage ?? "")")
         case .connect(let contacts): connect(contacts.map(\.node), node, process)
         case .softState(let softState):
             trace.note(.softState(softState), node: node.number, at: now)
@@ -110,7 +115,7 @@ extension Simulation {
         case .malformedForward(let sender):
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
-            .snapshotFailed, .sessionExpired, .bootstrap, .command:
+            .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command:
             break
         }
     }

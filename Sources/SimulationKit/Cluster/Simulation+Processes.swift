@@ -67,7 +67,7 @@ extension Simulation {
         case .logFailed:
             try stop(node, losing: .kill, reason: "\(reason)")
             scheduleRestart(node)
-        case .shutdown, .applyFailed, .installFailed:
+        case .shutdown, .applyFailed, .installFailed, .diverged:
             throw InvariantViolation(.noInternalError, "node \(node.id) stops: \(reason)")
         }
     }

@@ -58,6 +58,7 @@ struct MalformedMessageTests {
         // What it contradicts is committed.
         append(3, after: 0, 0, [entry(1, 2)]),
         append(4, after: 1, 1, [entry(2, 4)]),
+        message(4, .readIndexResponse(position: 1, index: LogIndex(2))),
         // It commits what the receiver does not hold.
         message(3, .heartbeat(Heartbeat(commit: LogIndex(4)))),
         message(4, .heartbeat(Heartbeat(commit: LogIndex(4)))),
@@ -89,6 +90,17 @@ struct MalformedMessageTests {
         var core = try follower()
         try core.step(message(2, .heartbeat(Heartbeat(commit: LogIndex(4))), from: 3))
         #expect(core.term == Term(3) && core.leader == NodeID(2))
+    }
+
+    @Test("An entry of a later term contradicts a committed one that the log has forgotten")
+    func forgotten() throws {
+        var core = try follower()
+        core.snapshotTaken(SnapshotMark(index: LogIndex(2), term: Term(3), configuration: core.configuration))
+        core.compacted(to: LogIndex(2))
+        #expect(throws: MessageError.contradictsCommitted(index: LogIndex(1), commit: LogIndex(2))) {
+            try core.step(append(4, after: 0, 0, [entry(1, 4)]))
+        }
+        try core.step(append(4, after: 0, 0, [entry(1, 1)]))
     }
 
     @Test("A leader refuses the acknowledgement of what it never had")

@@ -20,6 +20,7 @@ final class TestNode {
     private var joined: ClusterID?
     private var snapshots: [(description: SnapshotDescription, bytes: [UInt8])] = []
     private var installedIndex: LogIndex?
+    private var finding: StoreFinding?
 
     // The process.
     private(set) var replica: Replica?
@@ -34,6 +35,9 @@ final class TestNode {
     private var heldWrites: [(batch: LogBatch, number: UInt64)] = []
     private var heldInstall: SnapshotID?
     private var heldEntries: [[Entry]] = []
+    /// What checks of the store come to, whatever it holds.
+    var checkOutcome: StoreCheck.Outcome?
+    private(set) var checks: [StoreCheck] = []
     /// The next chunks that are sent have a bit turned.
     var damagesChunks = 0
     private(set) var checkedSnapshots: [SnapshotID] = []
@@ -90,6 +94,7 @@ final class TestNode {
                 identity: identity, start: start, stored: log.stored, state: machine.state,
                 snapshot: snapshots.last?.description, configured: configured, joined: joined,
                 seed: identity.node.rawValue &* 7919 &+ start), settings: settings)
+        if let finding { replica?.handle(.recalled(finding), at: now) }
         perform(at: now)
     }
 
@@ -184,6 +189,10 @@ final class TestNode {
         case .finishReception(let id): finishReception(id, at: now)
         case .abandonReception(let id):
             if reception?.offer.id == id { reception = nil }
+        case .checkStore(let check):
+            checks.append(check)
+            answer(.storeChecked(check.number, checkOutcome ?? StoreCheck.Outcome(checking: store.makeSnapshot())), at: now)
+        case .storeHealth(let health): finding = health.damage.map { .damaged($0) }
         case .connect(let contacts): self.contacts = contacts
         case .softState: break
         case .note(let note): notes.append(note)

@@ -31,7 +31,7 @@ struct LogPipelineTests {
         case .install: "install"
         case .publish: "publish"
         case .tell(.logWritten(let token)): "written \(token)"
-        case .tell(.installed(let token, _)): "installed \(token)"
+        case .tell(.installed(let token, _)): "installed \(token ?? 0)"
         case .tell(.founded): "founded"
         case .tell(let event): "\(event)"
         }

@@ -1,3 +1,4 @@
+import Metadata
 import Raft
 import RandomTestKit
 import ReplicaCore
@@ -74,7 +75,17 @@ struct PeerMessageTests {
             .forwardAnswer(ForwardAnswer(term: Term(3), start: 4, sequence: 5, result: .refused($0)))
         } + SnapshotAnswer.Result.allCases.map { .snapshotAnswer(SnapshotAnswer(id: id, result: $0)) }
         + MessageRefusal.allCases.map { .refusal($0) }
-        + CommandMessageCases.messages
+        + CommandMessageCases.messages + [.store(StoreReport()), .store(storeReport)]
+
+    static var storeReport: StoreReport {
+        var report = StoreReport()
+        report.isDamaged = true
+        (report.soundAt, report.damagedAt, report.checkAt, report.rebuildAt) = (
+            LogIndex(1), LogIndex(2), LogIndex(3), LogIndex(4)
+        )
+        report.mark = DigestMark(index: LogIndex(5), digest: StateDigest(low: 6, high: 7))
+        return report
+    }
 
     static func envelope(_ message: PeerMessage) -> PeerEnvelope {
         PeerEnvelope(
@@ -163,12 +174,18 @@ struct PeerMessageTests {
                         bytes[body + 1 + random.below(bytes.count - body - 1)] = UInt8(random.below(8))
                     }
                     guard let decoded = try? PeerEnvelope(decoding: bytes) else { continue }
-                    // What a broken node says may cost a leader its office, but never a node its life.
+                    // What a broken node says may cost a leader its office, but never a node its life, unless it is a
+                    // leader's word against a committed entry.
                     node.handle(.received(decoded), at: cluster.now)
                     _ = node.takeOutbox()
                 }
             }
         }
-        #expect(cluster.nodes.map(\.stopReason) == [nil, nil, nil])
+        for node in cluster.nodes {
+            let isContradicted = node.notes.contains {
+                if case .invalidMessage(_, .contradictsCommitted) = $0 { true } else { false }
+            }
+            #expect(isContradicted || node.stopReason == nil)
+        }
     }
 }
