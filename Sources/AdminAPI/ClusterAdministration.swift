@@ -1,4 +1,5 @@
 package import AdminDocuments
+package import Raft
 package import ReplicaCore
 
 /// What the administration interface asks of a node of a cluster.
@@ -7,4 +8,6 @@ package protocol ClusterAdministration: Sendable {
     func clusterStatus() async -> ClusterStatusDocument
     /// Has the leader carry it out. Returns at the latest when the time is over.
     func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome
+    /// Has all members check their stores at or after the entry. - Returns: nil: the cluster's version is too old for that.
+    func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]?
 }

@@ -43,12 +43,24 @@ package struct VerificationDocument: Codable, Sendable, Equatable {
         package var digest: String?
         /// Whether it is the digest of most members.
         package var agrees: Bool?
+        /// Only in a deep verification.
+        package var records: Records?
 
         package init(id: UInt64, digest: String?, agrees: Bool?) {
             self.id = id
             self.digest = digest
             self.agrees = agrees
         }
+    }
+
+    /// Whether a member's stored records add up to its digest, and agree with each other.
+    package enum Records: String, Codable, Sendable {
+        case sound
+        case damaged
+        /// The time was over before its check was.
+        case checking
+        /// It is not heard from.
+        case unknown
     }
 
     package enum Verdict: String, Codable, Sendable {

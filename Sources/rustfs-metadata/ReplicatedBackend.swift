@@ -3,6 +3,7 @@ package import AdminDocuments
 import BodyReplication
 import KeyValueStore
 import Metadata
+package import Raft
 package import ReplicaCore
 import Replication
 
@@ -28,5 +29,9 @@ extension ReplicatedMetadataEngine: ClusterAdministration {
 
     package func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {
         await node.ask(command, timeoutMilliseconds: timeoutMilliseconds)
+    }
+
+    package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? {
+        await node.checkStores(at: index, timeoutMilliseconds: timeoutMilliseconds)
     }
 }

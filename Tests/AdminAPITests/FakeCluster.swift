@@ -1,5 +1,6 @@
 import AdminAPI
 import AdminDocuments
+import Raft
 import ReplicaCore
 import Synchronization
 
@@ -38,4 +39,6 @@ final class FakeCluster: ClusterAdministration {
         asked.withLock { $0.append((command, timeoutMilliseconds)) }
         return outcome
     }
+
+    func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? { nil }
 }
