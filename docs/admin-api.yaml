@@ -453,7 +453,7 @@ components:
             - UnsupportedVersion
         message: { type: string, description: "What is wrong, and what to do." }
     Role: { type: string, enum: [leader, follower, candidate, learner, none] }
-    PeerStatus: { type: string, enum: [healthy, lagging, unreachable, failed] }
+    PeerStatus: { type: string, enum: [healthy, unhealthy, lagging, unreachable, failed] }
     Changes:
       type: object
       additionalProperties: false
@@ -577,6 +577,17 @@ components:
               bodies_missing: { type: integer, minimum: 0 }
               bodies_missing_bytes: { type: integer, minimum: 0 }
               disk_free_bytes: { type: integer, minimum: 0 }
+              connection_error: { type: string, description: Why the node that answers has no connection to the member. }
+              problems:
+                type: array
+                description: Why the member is not healthy. docs/operations/monitor.md lists the codes.
+                items:
+                  type: object
+                  required: [code, message]
+                  additionalProperties: false
+                  properties:
+                    code: { type: string }
+                    message: { type: string }
         operation:
           type: object
           description: The operation on the members that is under way; only the leader knows of it.

@@ -1,5 +1,17 @@
 /// `GET /metadata/status`: the cluster as one node sees it. docs/operations/cluster.md tells what each member means.
 package struct ClusterStatusDocument: Codable, Sendable, Equatable {
+    /// A reason why a member is not healthy.
+    package struct Problem: Codable, Sendable, Equatable {
+        package var code: String
+        /// What is wrong, and what helps.
+        package var message: String
+
+        package init(code: String, message: String) {
+            self.code = code
+            self.message = message
+        }
+    }
+
     package struct Node: Codable, Sendable, Equatable {
         package var id: UInt64
         package var address: String
@@ -12,10 +24,15 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var bodiesMissing: UInt64?
         package var bodiesMissingBytes: UInt64?
         package var diskFreeBytes: UInt64?
+        /// Nil: it has none, or the node that answers is of an earlier release.
+        package var problems: [Problem]?
+        /// Why the node that answers has no connection to it.
+        package var connectionError: String?
 
         package init(
             id: UInt64, address: String, role: String, status: String, appliedIndex: UInt64?, lagEntries: UInt64?,
-            lagMs: UInt64?, bodiesMissing: UInt64?, bodiesMissingBytes: UInt64?, diskFreeBytes: UInt64? = nil
+            lagMs: UInt64?, bodiesMissing: UInt64?, bodiesMissingBytes: UInt64?, diskFreeBytes: UInt64? = nil,
+            problems: [Problem]? = nil, connectionError: String? = nil
         ) {
             self.id = id
             self.address = address
@@ -27,12 +44,14 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
             self.bodiesMissing = bodiesMissing
             self.bodiesMissingBytes = bodiesMissingBytes
             self.diskFreeBytes = diskFreeBytes
+            self.problems = problems
+            self.connectionError = connectionError
         }
 
         /// It has a vote in the elections of the cluster.
         package var isVoter: Bool { ["leader", "follower", "candidate"].contains(role) }
         /// It is heard from.
-        package var isAlive: Bool { ["healthy", "lagging"].contains(status) }
+        package var isAlive: Bool { ["healthy", "unhealthy", "lagging"].contains(status) }
     }
 
     /// What the node knows of its own key-value store.

@@ -115,6 +115,7 @@ extension PeerTransport {
         route.traffic.connections += 1
         guard firstLanes.contains(route.lane) else { return }
         peer.isLost = false
+        peer.trouble = nil
         logGate.forget(.node(peer.node))
         leadFollower()
         guard !isFollower else { return }
@@ -151,9 +152,11 @@ extension PeerTransport {
 
     func logTrouble(_ connection: OutgoingConnection, _ reason: any Error) {
         let node = connection.route.node
+        let trouble = DialTrouble(reason)
+        remember(trouble.text, of: connection)
         // The lane that leads tries one way after the other: only the last says more than that the peer speaks in another one.
         guard !leads(connection.route.lane) || connection.way + 1 >= tls?.wayCount ?? 1,
-            logGate.opens(for: "no connection: \(PeerTransportTLS.meaning(of: reason) ?? "")", .node(node), quiet: nil)
+            logGate.opens(for: "no connection: \(trouble.kind)", .node(node), quiet: nil)
         else {
             return
         }
@@ -161,7 +164,7 @@ extension PeerTransport {
             "there is no connection with a peer; it is tried again",
             metadata: [
                 "node": "\(node)", "address": "\(peer(node)?.contact.address ?? "none")",
-                "error": "\(PeerTransportTLS.meaning(of: reason) ?? "\(reason)")",
+                "error": "\(trouble.text)",
             ])
     }
 
@@ -183,6 +186,7 @@ extension PeerTransport {
 
     func refused(_ connection: OutgoingConnection, by node: UInt64, _ reason: PeerRefusal) {
         counts.refusals += 1
+        remember("the node there refuses this one (\(reason))", of: connection)
         if logGate.opens(for: "refused: \(reason)", .node(node), quiet: nil) {
             logger.warning(
                 "a peer refuses this node",
@@ -196,6 +200,7 @@ extension PeerTransport {
     }
 
     func refused(_ connection: OutgoingConnection, _ acceptor: PeerIdentity, _ reason: PeerRefusal) {
+        remember("another node or disk answers there (\(reason))", of: connection)
         logRefusal(of: acceptor, reason, at: connection.route.node)
         connection.route.delay.raise()
         dropped(connection)

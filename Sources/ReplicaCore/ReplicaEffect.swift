@@ -65,7 +65,7 @@ package struct Contact: Sendable, Hashable {
 package enum CommandAuthor: Sendable, Hashable {
     /// Another node, which asked for an operator of its own, or so it says.
     case peer(NodeIdentity)
-    /// The node is configured, and was not yet a member.
+    /// The node is configured, and was not yet a member or was found at its configured address.
     case configuration
 }
 
@@ -80,6 +80,8 @@ package enum ReplicaNote: Sendable, Hashable {
     case refusedBy(NodeID, MessageRefusal)
     case diskStalled(milliseconds: UInt64)
     case diskRecovered
+    /// A member has a problem, or no longer has it. Each is noted once.
+    case problem(NodeID, NodeProblem, isOver: Bool)
     case snapshotSendFailed(to: NodeID, SnapshotAnswer.Result?)
     case snapshotReceptionFailed(ReceptionFailure)
     case snapshotFailed(detail: String)

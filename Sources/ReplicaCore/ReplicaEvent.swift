@@ -43,6 +43,7 @@ package enum ReplicaEvent: Sendable {
     case bodies(BodyReport)
     /// Bytes that the disk of the store has left.
     case freeSpace(UInt64)
+    case observed(HealthObservation)
 
     // The store's integrity.
     /// Answers `checkStore` of that number.

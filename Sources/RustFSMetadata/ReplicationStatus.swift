@@ -14,9 +14,9 @@ public struct ReplicationStatus: Sendable, Hashable {
 
     public enum Health: Sendable, Hashable {
         case healthy
-        /// It is heard from, and lacks so many entries of the log.
+        /// It is heard from, and lacks so many entries of the log. They may be few or none if it has other `problems`.
         case lagging(behind: UInt64)
-        /// Nothing has been heard of it for three seconds, or its connection was lost.
+        /// Nothing has been heard of it for three seconds, its connection was lost, or the leader does not reach it.
         case unreachable
         /// Another directory than the member's speaks under its id: the member's was wiped or replaced.
         case failed
@@ -35,6 +35,8 @@ public struct ReplicationStatus: Sendable, Hashable {
         public var lag: Duration?
         /// Bodies above 128 KiB that it still has to fetch.
         public var missingBodyCount: UInt64?
+        /// Why it is not healthy, in the codes of the status page, such as `not_reached` or `rolled_back`.
+        public var problems: [String]
     }
 
     /// The node that was asked.
@@ -77,12 +79,14 @@ extension ReplicationStatus.Node {
             switch peer.status {
             case .healthy: .healthy
             case .lagging(let count): .lagging(behind: count)
+            // Programs switch over `Health`, so it gets no new case. `problems` tells the two apart.
+            case .unhealthy: .lagging(behind: peer.lagEntries ?? 0)
             case .unreachable: .unreachable
             case .failed: .failed
             }
         self.init(
             id: peer.id, address: peer.address, role: role, health: health, appliedIndex: peer.appliedIndex,
             lagEntryCount: peer.lagEntries, lag: peer.lagMilliseconds.map { .milliseconds($0) },
-            missingBodyCount: peer.bodies?.missingCount)
+            missingBodyCount: peer.bodies?.missingCount, problems: peer.problems.map(\.name))
     }
 }

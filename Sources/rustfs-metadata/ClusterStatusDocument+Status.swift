@@ -18,7 +18,10 @@ extension ClusterStatusDocument {
                     appliedIndex: peer.appliedIndex, lagEntries: peer.lagEntries, lagMs: peer.lagMilliseconds,
                     bodiesMissing: peer.bodies?.missingCount,
                     bodiesMissingBytes: peer.bodies.flatMap { $0.missingCount == nil ? nil : $0.missingByteCount },
-                    diskFreeBytes: peer.freeByteCount)
+                    diskFreeBytes: peer.freeByteCount,
+                    problems: peer.problems.isEmpty
+                        ? nil : peer.problems.map { Problem(code: $0.name, message: $0.explanation) },
+                    connectionError: peer.connectionError)
             },
             operation: status.operation.map { operation in
                 Operation(

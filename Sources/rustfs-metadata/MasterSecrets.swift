@@ -3,8 +3,10 @@ import FileSystem
 import IAM
 import Logging
 import Metadata
+import Replication
 import RustFSMetadata
 import S3API
+import Telemetry
 
 /// What the master key is made of that seals the secret keys of users. All nodes of a cluster need the same.
 enum MasterSecrets {
@@ -36,11 +38,39 @@ enum MasterSecrets {
                 if try await store.renewSealingKey() { logger.notice("The present master key opens the secret keys of users") }
                 return
             } catch {
-                if error == .masterKeyMissing {
-                    return logger.error("Users are refused", metadata: ["reason": "\(error.message)"])
-                }
+                // `watch` logs it.
+                if error == .masterKeyMissing { return }
             }
             // A cluster that starts has no leader yet.
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// Makes a missing master key known to the log, the metrics and the cluster, until it is cancelled. A restore or another node can
+    /// change the key of the state at any time.
+    static func watch(
+        _ store: IAMStore<some Metadata.MetadataEngine>, of engine: some ServedEngine, _ metrics: PrometheusMetricsFactory,
+        _ logger: Logger
+    ) async {
+        metrics.registerCollector {
+            [
+                MetricSample(
+                    name: "rustfs_metadata_master_key_missing",
+                    help: "1 while this node refuses all users because it lacks the master key of their secret keys.",
+                    value: store.isMasterKeyMissing ? 1 : 0)
+            ]
+        }
+        var wasMissing = false
+        while !Task.isCancelled {
+            if store.isMasterKeyMissing != wasMissing {
+                wasMissing.toggle()
+                (engine as? Replication.ReplicatedMetadataEngine)?.node.report(isMasterKeyMissing: wasMissing)
+                if wasMissing {
+                    logger.error("Users are refused", metadata: ["reason": "\(IAMError.masterKeyMissing.message)"])
+                } else {
+                    logger.notice("The master key is no longer missing")
+                }
+            }
             try? await Task.sleep(for: .seconds(1))
         }
     }

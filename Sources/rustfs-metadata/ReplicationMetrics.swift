@@ -16,7 +16,7 @@ extension PrometheusMetricsFactory {
                 Self.gauge("ready", "1 while this node serves requests.", status.state == .ready ? 1 : 0),
                 Self.gauge("nodes", "Members of the cluster, learners among them.", Double(status.peers.count)),
                 Self.gauge(
-                    "nodes_healthy", "Members that this node hears of and that keep up, itself among them.",
+                    "nodes_healthy", "Members without a problem, this node among them.",
                     Double(status.peers.count { $0.status == .healthy })),
                 Self.counter("peer_sent_bytes", "Bytes of frames to peers.", status.transport.bytesSent),
                 Self.counter("peer_received_bytes", "Bytes of frames of peers.", status.transport.bytesReceived),
@@ -35,8 +35,13 @@ extension PrometheusMetricsFactory {
                 let labels = [("node", "\(peer.id)")]
                 samples.append(
                     MetricSample(
-                        name: "rustfs_metadata_node_healthy", help: "1 where this node hears of the node, and it keeps up.",
+                        name: "rustfs_metadata_node_healthy", help: "1 where the node has no problem, as this one knows.",
                         labels: labels, value: peer.status == .healthy ? 1 : 0))
+                samples += NodeProblem.allCases.map { problem in
+                    MetricSample(
+                        name: "rustfs_metadata_node_problem", help: "1 where the node has the problem, as this one knows.",
+                        labels: labels + [("problem", problem.name)], value: peer.problems.contains(problem) ? 1 : 0)
+                }
                 if let lag = peer.lagEntries {
                     samples.append(
                         MetricSample(

@@ -160,6 +160,7 @@ private struct Node: Service {
                 await MasterSecrets.takeOver(backend.s3Handler.iam, logger)
                 await bootstrap.run()
             }
+            let keyWatch = Task { await MasterSecrets.watch(backend.s3Handler.iam, of: backend.engine, server.metrics, logger) }
             let retention = Task {
                 await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
             }
@@ -174,6 +175,7 @@ private struct Node: Service {
                 retention.cancel()
                 notification.cancel()
                 creation.cancel()
+                keyWatch.cancel()
                 renewal.cancel()
                 watch.cancel()
             }

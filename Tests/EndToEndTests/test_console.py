@@ -364,6 +364,30 @@ def test_a_single_node_tells_of_its_full_disk(console, own_server):
     console.sees("This node is alone")
 
 
+def test_a_single_node_without_the_master_key_is_not_well(console, own_server):
+    write_configuration(own_server.configuration, "storage:\n  reserved_bytes: 1048576\n")
+    iam = make_client(own_server.start(), service="iam")
+    iam.create_user(UserName="judy")
+    iam.create_access_key(UserName="judy")
+    assert own_server.stop() == 0
+    (own_server.data / "master.key").unlink()
+    console.sign_in(own_server.start())
+    console.sees("This node refuses all users")
+    expect(console.page.locator("body")).not_to_contain_text("All is well")
+    assert "rustfs_metadata_master_key_missing 1" in requests.get(f"{own_server.admin_url}/metrics").text
+
+
+def test_the_problem_of_another_member_is_named(console, own_cluster):
+    cluster = own_cluster(proxied=True, **CALM).start()
+    leader = cluster.wait_for_leader()
+    member = next(node for node in cluster.nodes if node is not leader)
+    console.sign_in(leader)
+    cluster.proxy.apply([{"from": leader.number, "to": member.number, "hold": True}])
+    console.sees(f"Node {member.number} is not healthy")
+    console.sees("the leader cannot reach it")
+    expect(console.page.locator("body")).not_to_contain_text("All is well")
+
+
 def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path):
     console.sign_in(node, page="snapshots")
     for title in ("Create", "Restore"):

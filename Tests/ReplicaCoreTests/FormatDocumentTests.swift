@@ -92,6 +92,9 @@ struct FormatDocumentTests {
             document: "peer-messages.md", header: ["answer to a snapshot", "code"],
             rows: SnapshotAnswer.Result.allCases.map { ("\($0)", Int($0.rawValue)) }),
         Table(
+            document: "peer-messages.md", header: ["problem", "bit"],
+            rows: NodeProblem.allCases.map { ($0.name, Int($0.rawValue)) }),
+        Table(
             document: "peer-messages.md", header: ["refusal of a peer", "code"],
             rows: MessageRefusal.allCases.map { ("\($0)", Int($0.rawValue)) }),
         Table(

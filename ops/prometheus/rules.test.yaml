@@ -56,6 +56,40 @@ tests:
               description: >-
                 It answers and is no part of the cluster that works. GET /metadata/status says why.
                 See docs/operations/cluster.md#what-a-node-tells
+  - name: a problem that two nodes report is one alert, and one that has its own alert is none
+    interval: 10s
+    input_series:
+      - {series: 'rustfs_metadata_node_problem{job="rustfs-metadata", instance="a", node="3", problem="cloned"}', values: '0 1x10'}
+      - {series: 'rustfs_metadata_node_problem{job="rustfs-metadata", instance="b", node="3", problem="cloned"}', values: '0 1x10'}
+      - {series: 'rustfs_metadata_node_problem{job="rustfs-metadata", instance="a", node="2", problem="cloned"}', values: '0x11'}
+      - {series: 'rustfs_metadata_node_problem{job="rustfs-metadata", instance="a", node="2", problem="silent"}', values: '1x11'}
+    alert_rule_test:
+      - {eval_time: 60s, alertname: MetadataNodeUnhealthy}
+      - eval_time: 70s
+        alertname: MetadataNodeUnhealthy
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, node: '3', problem: cloned, severity: critical}
+            exp_annotations:
+              summary: 'Node 3 is not healthy: cloned'
+              description: >-
+                Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
+                See docs/operations/monitor.md#a-member-is-not-healthy
+  - name: a node lacks the master key
+    interval: 10s
+    input_series:
+      - {series: 'rustfs_metadata_master_key_missing{job="rustfs-metadata", instance="a"}', values: '0 1x10'}
+      - {series: 'rustfs_metadata_master_key_missing{job="rustfs-metadata", instance="b"}', values: '0x11'}
+    alert_rule_test:
+      - {eval_time: 60s, alertname: MetadataMasterKeyMissing}
+      - eval_time: 70s
+        alertname: MetadataMasterKeyMissing
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, severity: critical}
+            exp_annotations:
+              summary: Node a refuses all users
+              description: >-
+                It lacks the master key that seals their secret keys. The keys of the configuration still work.
+                See docs/operations/users.md#users-are-refused
   - name: a node is far behind for a minute
     interval: 10s
     input_series:

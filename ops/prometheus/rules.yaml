@@ -35,6 +35,31 @@ groups:
             It answers and is no part of the cluster that works. GET /metadata/status says why.
             See docs/operations/cluster.md#what-a-node-tells
 
+      # The problems that are left out have alerts of their own.
+      - alert: MetadataNodeUnhealthy
+        expr: >-
+          max by (job, node, problem)
+          (rustfs_metadata_node_problem{job="rustfs-metadata", problem!~"silent|behind|stopped|no_leader|master_key_missing"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.node }} is not healthy: {{ $labels.problem }}"
+          description: >-
+            Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
+            See docs/operations/monitor.md#a-member-is-not-healthy
+
+      - alert: MetadataMasterKeyMissing
+        expr: rustfs_metadata_master_key_missing{job="rustfs-metadata"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} refuses all users"
+          description: >-
+            It lacks the master key that seals their secret keys. The keys of the configuration still work.
+            See docs/operations/users.md#users-are-refused
+
       - alert: MetadataHighLag
         expr: rustfs_metadata_replication_lag_entries{job="rustfs-metadata"} > 1000
         for: 1m

@@ -4,7 +4,7 @@ import {ask, button, bytes, card, code, counted, dangerButton, every, failure, f
 
 const pages = [["Members", "members"], ["Snapshots", "snapshots"], ["Audit trail", "audit"]];
 const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];
-export const toneOf = status => ({healthy: "good", lagging: "warning"})[status] ?? "bad";
+export const toneOf = status => ({healthy: "good", unhealthy: "warning", lagging: "warning"})[status] ?? "bad";
 
 /** How many more of these members may fail; below zero they are no quorum. */
 export function spareCount(nodes) {

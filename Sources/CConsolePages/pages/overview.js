@@ -37,7 +37,7 @@ function allIsWell(status) {
   return note("good", `All is well. ${spare ? `The cluster goes on if ${counted(spare, "node fails", "nodes fail")}.` : "With three nodes, one may fail."}`);
 }
 
-function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, time: now}, history) {
+function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, time: now}, history) {
   const guide = page => h("small", `More in docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
@@ -45,14 +45,25 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   } else if (not_ready) {
     yield note("bad", "This node serves no requests", h("p", `The reason: ${not_ready}.`), readLog());
   }
+  if (master_key_missing) {
+    yield note("bad", "This node refuses all users", h("p", "It lacks the master key that seals their secret keys. Add that key to encryption.master_key_file, and restart it."), guide("users"));
+  }
   if (status?.leader_id && status.nodes.some(node => toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
     yield note("warning", "The cluster works, but stops if one more node fails");
   }
   for (const node of status?.nodes ?? []) {
     const replace = session.may_administer && status.leader_id && row(replaceButton(node, status, `Replace node ${node.id}`));
-    if (node.status === "unreachable") {
+    const codes = (node.problems ?? []).map(problem => problem.code);
+    const connection = node.connection_error && h("p", `No connection to ${node.connection_error}`);
+    // These have notes of their own.
+    const noted = ["silent", "other_disk", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
+    const others = (node.problems ?? []).filter(problem => !noted.includes(problem.code));
+    if (others.length) {
+      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("monitor"));
+    }
+    if (codes.includes("silent")) {
       yield note(
-        "bad", `Node ${node.id} does not answer`, h("p", `Start it again at ${node.address}. It catches up by itself. If its disk is lost, replace it.`),
+        "bad", `Node ${node.id} does not answer`, h("p", `Start it again at ${node.address}. It catches up by itself. If its disk is lost, replace it.`), connection,
         code("systemctl start rustfs-metadata"), replace, guide("lose-a-node"));
     } else if (node.status === "failed") {
       yield note("bad", `Node ${node.id} has failed`, h("p", "Its log tells why. A node that has lost its disk must be replaced."), readLog(), replace, guide("lose-a-disk"));
@@ -75,10 +86,10 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   }
 }
 
-function nodes({node: {cluster: status, not_ready}, disk_free_bytes}) {
+function nodes({node: {cluster: status, not_ready}, disk_free_bytes, master_key_missing}) {
   const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
   const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
-  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : "healthy", [space(disk_free_bytes)]));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
     node.applied_index !== undefined && ["Log applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],

@@ -9,6 +9,9 @@ final class Peer {
     var isLost = false
     /// Frames were dropped since `unreachable` was last said.
     var hasDroppedFrames = false
+    /// Why the last dial of the leading lane failed, and which connection that was.
+    var trouble: String?
+    weak var troubled: OutgoingConnection?
 
     init(_ contact: PeerContact, leadingLane: PeerLane, settings: PeerTransportSettings) {
         self.contact = contact

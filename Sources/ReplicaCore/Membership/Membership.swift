@@ -14,6 +14,8 @@ struct Membership: Sendable {
     private(set) var operation: MembershipOperation?
     /// What was applied when this leader first saw that the members are in transition.
     private var transition: LogIndex?
+    /// When this leader last looked for members that have moved.
+    private var lookedForMovesAt = ClockReading.zero
 
     /// - Parameter caller: nil: the leader itself.
     mutating func begin(_ command: OperatorCommand, _ caller: CommandCaller?, _ local: inout LocalNode) {
@@ -32,7 +34,18 @@ struct Membership: Sendable {
 
     mutating func tick(_ local: inout LocalNode) {
         advance(&local)
-        if local.isLeader { addConfigured(&local) }
+        guard local.isLeader else { return }
+        addConfigured(&local)
+        recordMove(&local)
+    }
+
+    /// Records the address at which a member was found, so that it holds for nodes with other configurations too.
+    private mutating func recordMove(_ local: inout LocalNode) {
+        guard operation == nil, local.now.milliseconds(since: lookedForMovesAt) >= local.settings.retryMilliseconds else {
+            return
+        }
+        lookedForMovesAt = local.now
+        if let moved = local.movedMember { begin(.changeAddress(moved.node, address: moved.address), nil, &local) }
     }
 
     /// A node that was alone adds the others of its configuration, one after the other, each once in the cluster's life.
@@ -73,6 +86,9 @@ struct Membership: Sendable {
         local.tell(operation.caller, outcome)
         if operation.caller == nil, let newcomer = operation.newcomer {
             local.effects.append(.note(.command(.add(newcomer.node, address: newcomer.address), by: .configuration, outcome)))
+        } else if operation.caller == nil, case .changeAddress(let member) = operation.goal {
+            let command = OperatorCommand.changeAddress(member.node, address: member.address)
+            local.effects.append(.note(.command(command, by: .configuration, outcome)))
         }
         local.expect(nil)
     }

@@ -70,6 +70,7 @@ extension PeerMessage {
         case status = 49
         case refusal = 50
         case freeSpace = 51
+        case health = 52
         case command = 64
         case commandAnswer = 65
         case digestRequest = 66
@@ -94,6 +95,7 @@ extension PeerMessage {
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
         case .store: 64
+        case .health: 128
         case .commandAnswer: CommandAnswer.textByteCountMax
         }
     }

@@ -34,6 +34,7 @@ extension BytesReader {
                     version: ClusterVersion(try readUInt32()), applied: try readIndex("applied"),
                     isEmpty: try readBool("is empty"), bodies: try readBodyReport()))
         case .freeSpace: return .freeSpace(try readUInt64())
+        case .health: return .health(try readHealthReport())
         case .refusal: return .refusal(try readCode("refusal"))
         case .command: return .command(try readCommandRequest())
         case .commandAnswer: return .commandAnswer(try readCommandAnswer())
@@ -97,7 +98,8 @@ extension BytesReader {
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
-            .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
+            .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace,
+            .health:
             preconditionFailure("a kind that is not of the core")
         }
     }

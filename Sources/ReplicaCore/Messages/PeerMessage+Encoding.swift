@@ -43,6 +43,7 @@ extension [UInt8] {
         case .freeSpace(let byteCount):
             append(.freeSpace)
             appendLittleEndian(byteCount)
+        case .health(let report): append(report)
         case .refusal(let refusal):
             append(.refusal)
             append(refusal.rawValue)

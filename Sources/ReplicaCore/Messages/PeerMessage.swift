@@ -50,6 +50,7 @@ package enum PeerMessage: Hashable, Sendable {
     case store(StoreReport)
     /// Bytes that the sender's disk has left, for operators.
     case freeSpace(UInt64)
+    case health(HealthReport)
 
     /// On which connection it travels: bulk must not delay heartbeats.
     package enum Lane: UInt8, Hashable, Sendable, CaseIterable {
@@ -61,7 +62,7 @@ package enum PeerMessage: Hashable, Sendable {
         // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
-        case .raft: .control
+        case .raft, .health: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:

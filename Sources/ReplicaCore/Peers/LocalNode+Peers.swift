@@ -33,7 +33,10 @@ extension LocalNode {
 
     /// Gives the message to the core.
     mutating func step(_ message: Message) {
+        if case .heartbeatResponse = message.body { peers.answered(message.from, at: now) }
         do throws(MessageError) { try core.step(message) } catch {
+            // A heartbeat names no more than what this node has acknowledged.
+            if case .heartbeat = message.body, case .beyondLog = error { peers.own.hasLostEntries = true }
             effects.append(.note(.invalidMessage(from: message.from, error)))
             if case .contradictsCommitted(let index, _) = error {
                 divergence = "node \(message.from) leads with another entry \(index) than the one that is committed here"
@@ -60,11 +63,15 @@ extension LocalNode {
         case .bootstrapping(let bootstrap): send(.bootstrap(bootstrap.report), to: peer)
         case .founding, .stopped: break
         }
+        reportHealth(to: [peer])
+        addressAnswered(of: peer)
     }
 
     /// Tells the others what they cannot see, if it is time.
     mutating func reportNow() {
-        guard peers.takeReportDue(every: reportMilliseconds, at: now) else { return }
+        let isDue = peers.takeReportDue(every: reportMilliseconds, at: now)
+        watchHealth(isReportDue: isDue)
+        guard isDue else { return }
         switch phase {
         case .bootstrapping(let bootstrap):
             for other in bootstrap.others { send(.bootstrap(bootstrap.report), to: other) }
@@ -123,7 +130,7 @@ extension LocalNode {
     /// Says with which nodes to keep connections.
     mutating func emitContacts() {
         var contacts = members.filter { core.configuration.members.hasSorted($0.node) && $0.node != id }.map {
-            Contact(node: $0.node, incarnation: $0.identity.incarnation, address: $0.address)
+            Contact(node: $0.node, incarnation: $0.identity.incarnation, address: dialledAddress(of: $0))
         }
         // A node that was added and has no state yet does not know the members. A node that was alone adds those of its
         // configuration.
@@ -158,8 +165,8 @@ extension LocalNode {
         return known.isLost ? core.commit.rawValue - min(core.commit.rawValue, status.applied.rawValue) : known.behind
     }
 
-    /// - Parameter now: the clock's reading; this node itself is always heard.
-    package func status(of peer: NodeID, at now: ClockReading) -> PeerStatus {
+    /// Whether the node is heard and keeps up, whatever else is wrong with it. This node itself is always heard.
+    func contact(with peer: NodeID, at now: ClockReading) -> PeerStatus {
         let behind = entriesBehind(peer) ?? 0
         guard peer != id else {
             return behind > PeerStatus.healthyLagEntryCountMax ? .lagging(behind: behind) : .healthy

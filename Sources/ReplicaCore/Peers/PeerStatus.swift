@@ -1,10 +1,12 @@
 /// How a member of the cluster is doing, as one node sees it.
 package enum PeerStatus: Hashable, Sendable {
-    /// It is heard from, and has what is committed, within reach.
+    /// It is heard from, has what is committed within reach, and has no problem.
     case healthy
+    /// It is heard from and keeps up, but has some `NodeProblem`.
+    case unhealthy
     /// It is heard from, and lacks so many entries.
     case lagging(behind: UInt64)
-    /// Nothing has been heard of it for a while, or its connection was lost.
+    /// Nothing has been heard of it for a while, its connection was lost, or the leader does not reach it.
     case unreachable
     /// Another disk than the member's speaks under its id: the member's was wiped or replaced.
     case failed
@@ -14,7 +16,7 @@ package enum PeerStatus: Hashable, Sendable {
 
     var isAlive: Bool {
         switch self {
-        case .healthy, .lagging: true
+        case .healthy, .unhealthy, .lagging: true
         case .unreachable, .failed: false
         }
     }
@@ -23,6 +25,7 @@ package enum PeerStatus: Hashable, Sendable {
     package var rawValue: String {
         switch self {
         case .healthy: "healthy"
+        case .unhealthy: "unhealthy"
         case .lagging: "lagging"
         case .unreachable: "unreachable"
         case .failed: "failed"

@@ -19,6 +19,20 @@ struct Peers: Sendable {
         var isLost = false
         /// Since when a leader counts the silence after which the peer's session ends.
         var silentSince: ClockReading
+        /// Since when a leader waits for the answer to a heartbeat.
+        var answerAwaitedSince: ClockReading
+        var health: (report: HealthReport, receivedAt: ClockReading)?
+        var processes = ProcessHistory()
+
+        init(_ identity: NodeIdentity, at now: ClockReading) {
+            (node, incarnation) = (identity.node, identity.incarnation)
+            (silentSince, answerAwaitedSince) = (now, now)
+        }
+
+        /// - Parameter silence: in milliseconds.
+        func isHeard(within silence: UInt64, at now: ClockReading) -> Bool {
+            !isLost && heardAt.map { now.milliseconds(since: $0) <= silence } ?? false
+        }
     }
 
     private static let countMax = 1024
@@ -29,6 +43,11 @@ struct Peers: Sendable {
     private var refused: [(identity: NodeIdentity, at: ClockReading)] = []
     /// When this node has told the others of itself.
     private var reportedAt: ClockReading?
+
+    var own = OwnHealth()
+    var problemLog = ProblemLog()
+    /// Of members that do not answer at their recorded addresses.
+    var searches: [NodeID: AddressSearch] = [:]
 
     // MARK: Peers
 
@@ -49,19 +68,35 @@ struct Peers: Sendable {
 
     /// A new leader has not listened to any node yet.
     mutating func restartSilences(at now: ClockReading) {
-        for place in peers.indices { peers[place].silentSince = now }
+        for place in peers.indices {
+            peers[place].silentSince = now
+            peers[place].answerAwaitedSince = now
+        }
+    }
+
+    /// The peer has answered a heartbeat, so messages of this node reach it.
+    mutating func answered(_ node: NodeID, at now: ClockReading) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].answerAwaitedSince = now
+    }
+
+    /// A peer that is down owes no answers, and has the full time for its first one when it is back.
+    mutating func excuseUnheard(silence: UInt64, at now: ClockReading) {
+        for place in peers.indices where !peers[place].isHeard(within: silence, at: now) {
+            peers[place].answerAwaitedSince = now
+        }
     }
 
     private mutating func update(_ identity: NodeIdentity, at now: ClockReading, _ change: (inout Peer) -> Void) {
         if let place = peers.firstIndex(where: { $0.node == identity.node }) {
             if peers[place].incarnation != identity.incarnation {
-                peers[place] = Peer(node: identity.node, incarnation: identity.incarnation, silentSince: now)
+                peers[place] = Peer(identity, at: now)
             }
             change(&peers[place])
             return
         }
         guard peers.count < Self.countMax else { return }
-        var peer = Peer(node: identity.node, incarnation: identity.incarnation, silentSince: now)
+        var peer = Peer(identity, at: now)
         change(&peer)
         peers.insert(peer, at: peers.firstIndex { $0.node > identity.node } ?? peers.count)
     }
@@ -76,6 +111,12 @@ struct Peers: Sendable {
     mutating func took(freeByteCount: UInt64, from node: NodeID) {
         guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
         peers[place].freeByteCount = freeByteCount
+    }
+
+    mutating func took(_ report: HealthReport, from node: NodeID, at now: ClockReading) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].health = (report, now)
+        peers[place].processes.take(report, at: now)
     }
 
     /// The peer's process is gone, as far as can be told.
@@ -117,9 +158,7 @@ struct Peers: Sendable {
         if let identity, let refusedAt = refusedOther(than: identity), peer?.heardAt.map({ $0 <= refusedAt }) ?? true {
             return .failed
         }
-        guard let peer, let heardAt = peer.heardAt, !peer.isLost, now.milliseconds(since: heardAt) <= silence else {
-            return .unreachable
-        }
+        guard let peer, peer.isHeard(within: silence, at: now) else { return .unreachable }
         return behind > PeerStatus.healthyLagEntryCountMax ? .lagging(behind: behind) : .healthy
     }
 

@@ -88,6 +88,7 @@ package struct LocalNode: Sendable {
                 start: begin.start, seed: begin.seed)
         } catch { throw .configuration(error) }
         core.retire(upTo: restore.settled)
+        beginHealth()
         emitContacts()
         if case .founding(let genesis) = phase { effects.append(.log(.found(genesis))) }
         if let soleFounder { effects.append(.note(.bootstrap(soleFounder.state))) }

@@ -104,6 +104,7 @@ package struct Replica: Sendable {
         case .checkStores(let index): integrity.askAll(toCheckAt: index, local)
         case .recalled(.damaged(let damage)): integrity.recall(damage, &local)
         case .recalled(.diverged(let detail)): stop(.diverged(detail))
+        case .observed(let observation): local.take(observation)
         case .snapshotTaken(let description): snapshots.taken(description, &local)
         case .snapshotFailed(let detail): snapshots.failed(detail, &local)
         case .snapshotOutdated(let isUrgent): snapshots.renew(isUrgent: isUrgent, &local)
@@ -159,6 +160,7 @@ package struct Replica: Sendable {
             local.take(status, from: sender)
             membership.advance(&local)
         case .freeSpace(let byteCount): local.peers.took(freeByteCount: byteCount, from: sender)
+        case .health(let report): local.take(report, from: sender)
         case .refusal(let refusal): local.refused(refusal, by: sender)
         case .command(let request): commands.receive(request, from: sender, &local)
         case .commandAnswer(let answer): commands.receive(answer, from: sender, &local)
@@ -327,7 +329,7 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .observed,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -13,6 +13,8 @@ struct NoteGate {
     mutating func isNews(_ note: ReplicaNote, at now: ClockReading) -> Bool {
         // An audit has every command.
         if case .command = note { return true }
+        // The replica notes each of these once.
+        if case .problem = note { return true }
         if let last = noted[note], now.milliseconds(since: last) < Self.spacingMilliseconds { return false }
         if noted.count >= Self.countMax { noted = [:] }
         noted[note] = now
@@ -35,6 +37,7 @@ extension RaftNode {
         case .diskStalled(let milliseconds):
             logger.error("The disk of the Raft log does not answer", metadata: ["milliseconds": "\(milliseconds)"])
         case .diskRecovered: logger.notice("The disk of the Raft log answers again")
+        case .problem(let node, let problem, let isOver): write(problem, of: node, isOver: isOver)
         case .snapshotSendFailed(let receiver, let result):
             logger.warning(
                 "A snapshot could not be sent",
@@ -49,6 +52,14 @@ extension RaftNode {
         case .bootstrap(let state): write(state)
         case .command(let command, let author, let outcome): audit(command, author, outcome)
         }
+    }
+
+    private func write(_ problem: NodeProblem, of node: NodeID, isOver: Bool) {
+        var metadata: Logger.Metadata = ["member": "\(node.rawValue)", "problem": "\(problem.name)"]
+        if isOver { return logger.notice("A problem of a member is over", metadata: metadata) }
+        metadata["explanation"] = "\(problem.explanation)"
+        if let trouble = transport.trouble(with: node.rawValue) { metadata["connection_error"] = "\(trouble)" }
+        logger.warning("A member is not healthy", metadata: metadata)
     }
 
     /// In the words in which the administration interface audits what operators ask of this node.

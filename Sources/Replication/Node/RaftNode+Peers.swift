@@ -56,6 +56,7 @@ extension RaftNode: PeerTransportDelegate {
 
     package func unreachable(_ node: UInt64) {
         handle(.unreachable(NodeID(node)))
+        if transport.version(of: node) == nil { handle(.observed(.noConnection(NodeID(node)))) }
         act()
     }
 
@@ -72,6 +73,12 @@ extension RaftNode: PeerTransportDelegate {
 }
 
 extension RaftNode {
+    /// The replica's list of configured nodes lacks this one if it has joined.
+    func observeOwnAddress() {
+        guard let own = configuration.nodes.first(where: { $0.id == identity.node }) else { return }
+        handle(.observed(.ownAddress(Array(own.address.utf8))))
+    }
+
     /// Most of the others, as this node knows them, say that it was removed. It may have been down then, and know nothing of it. One
     /// alone could be behind the others.
     private func isTurnedAway(by peer: UInt64) -> Bool {

@@ -361,6 +361,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
                     bulkDelegate: bulkLanes, admission: { [unowned self] in admission(of: $0) })
             }.get()
             try await loop.submit { [self] in
+                observeOwnAddress()
                 scheduleTick()
                 act()
             }.get()

@@ -40,6 +40,10 @@ package struct RaftNodeStatus: Sendable {
         package var bodies: BodyReport?
         /// On its disk, as it said last.
         package var freeByteCount: UInt64?
+        /// Why it is not healthy.
+        package var problems: [NodeProblem] = []
+        /// What this node's last attempt to connect to it ran into; nil: they are connected.
+        package var connectionError: String?
     }
 
     package var node: UInt64
@@ -107,6 +111,9 @@ extension RaftNode {
         } catch { return closedStatus }
     }
 
+    /// Tells the node whether users are refused for want of the master key, which only the layers above it can know.
+    package func report(isMasterKeyMissing: Bool) { post(.event(.observed(.masterKey(isMissing: isMasterKeyMissing)))) }
+
     private var closedStatus: RaftNodeStatus {
         RaftNodeStatus(
             node: identity.node.rawValue, cluster: nil, state: .stopped, obstacle: "the node is closed", role: .none,
@@ -162,11 +169,8 @@ extension RaftNode {
             let remedy = isPossible ? "is being rebuilt from a peer" : "will be rebuilt when all members are upgraded"
             return (.recovering, "the store is damaged, and \(remedy)")
         }
-        guard let leader = core.leader else { return (.recovering, "there is no leader") }
-        // To a node that lacks much the leader tells a commit no higher than what that node has; its own applied index says more.
-        let committed = max(core.commit, replica.local.appliedIndex(of: leader) ?? .zero)
-        let behind = committed.rawValue - min(committed.rawValue, replica.local.applied.rawValue)
-        guard behind <= PeerStatus.healthyLagEntryCountMax, replica.local.applied > .zero else {
+        guard core.leader != nil else { return (.recovering, "there is no leader") }
+        if let behind = replica.local.entriesBeforeReady {
             return (.recovering, "\(behind) committed entries are not applied yet")
         }
         return (.ready, nil)
@@ -190,8 +194,10 @@ extension RaftNode {
         if members.isEmpty {
             return configuration.nodes.sorted { $0.id < $1.id }.map { node in
                 RaftNodeStatus.Peer(
-                    id: node.id.rawValue, address: node.address, role: .none, status: replica.local.status(of: node.id, at: now)
-                )
+                    id: node.id.rawValue, address: node.address, role: .none,
+                    status: replica.local.status(of: node.id, at: now),
+                    problems: replica.local.problems(of: node.id, at: now).all,
+                    connectionError: transport.trouble(with: node.id.rawValue))
             }
         }
         return members.map { node in
@@ -200,6 +206,8 @@ extension RaftNode {
                 status: replica.local.status(of: node, at: now), appliedIndex: replica.local.appliedIndex(of: node)?.rawValue,
                 lagEntries: replica.local.entriesBehind(node), bodies: replica.local.bodyReport(of: node))
             peer.freeByteCount = replica.local.freeByteCount(of: node)
+            peer.problems = replica.local.problems(of: node, at: now).all
+            peer.connectionError = transport.trouble(with: node.rawValue)
             if node == identity.node {
                 peer.appliedIndex = applied.index
                 peer.lagMilliseconds = lag.milliseconds(behind: applied.index, last: core.commit.rawValue, at: now)

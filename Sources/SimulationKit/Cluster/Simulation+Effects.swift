@@ -115,7 +115,7 @@ extension Simulation {
         case .malformedForward(let sender):
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
-            .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command:
+            .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:
             break
         }
     }

@@ -37,6 +37,11 @@ struct Status: AdminCommand {
             ])
         }
         lines += table.lines
+        let problems = status.nodes.flatMap { node in
+            (node.problems ?? []).map { "Node \(node.id), \($0.code): \($0.message)" }
+                + (node.connectionError.map { ["Node \(node.id), no connection to \($0)"] } ?? [])
+        }
+        if !problems.isEmpty { lines += [""] + problems }
         let bodies = status.bodies
         lines += [
             "",

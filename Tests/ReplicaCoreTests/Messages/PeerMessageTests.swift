@@ -70,6 +70,10 @@ struct PeerMessageTests {
                     ]))),
             .bootstrap(BootstrapReport(configurationFingerprint: 4, state: .member(genesis))),
             .status(NodeStatus(version: ClusterVersion(2), applied: LogIndex(8), isEmpty: true)), .freeSpace(1 << 40),
+            .health(
+                HealthReport(
+                    process: 7, start: 2, lastIndexAtStart: LogIndex(5), held: LogIndex(8), configuredAddress: [65, 66],
+                    recordedAddressAtStart: [67], findings: [HealthReport.Finding(NodeID(3), [.notReached, .cloned])])),
         ]
         + ForwardAnswer.Refusal.allCases.map {
             .forwardAnswer(ForwardAnswer(term: Term(3), start: 4, sequence: 5, result: .refused($0)))
