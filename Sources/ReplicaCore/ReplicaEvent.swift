@@ -5,6 +5,8 @@ package import Raft
 package enum ReplicaEvent: Sendable {
     /// One tick of the driver; all of `RaftSettings`' times are multiples of it.
     case tick
+    /// What this node's wall clock says now, in milliseconds UTC. All members are told often, or none ever is.
+    case wallClock(milliseconds: UInt64)
 
     // Peers.
     case received(PeerEnvelope)

@@ -12,6 +12,8 @@ struct AccessRequests<Engine: MetadataEngine>: AccessAdministration {
     let store: IAMStore<Engine>
     /// Of the accounts of the configuration, the root one first.
     let owners: [Owner]
+    /// Milliseconds UTC.
+    let clock: @Sendable () -> UInt64
 
     func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue {
         if request.action == "ResetSealingKey" {
@@ -22,7 +24,7 @@ struct AccessRequests<Engine: MetadataEngine>: AccessAdministration {
             request.action, request.parameters.map { (name: $0.key, value: $0.value) },
             // No key of the configuration has this name; nothing looks at it but whether it is there.
             identity: S3Identity(accessKey: "(administrator)", owner: try owner(request.account)),
-            nowMilliseconds: S3ServiceConfiguration.systemClock())
+            nowMilliseconds: clock())
         do throws(IAMError) { return AccessValue(try await store.perform(call)) } catch { throw AdminError(error) }
     }
 

@@ -56,6 +56,7 @@ struct Backend<Engine: ServedEngine, Front: MetadataEngine>: Sendable {
                 owner: Owner(canonicalID: account.canonicalID, displayName: account.displayName))
         }
         var service = S3ServiceConfiguration(region: configuration.s3.region, credentials: S3CredentialStore(credentials))
+        service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)
         service.acceptsSignatureVersion2 = configuration.s3.acceptsSignatureVersion2
         service.objectOwnership = ObjectOwnership(configuration.s3.objectOwnership)

@@ -5,7 +5,7 @@ import NIOHTTP1
 import S3API
 
 /// Rewinds buckets, as administrators ask for it.
-struct RewindRequests<Engine: MetadataEngine>: BucketAdministration {
+struct RewindRequests<Engine: CoordinatedEngine>: BucketAdministration {
     let engine: Engine
 
     func rewind(_ request: RewindRequest) async throws(AdminError) -> RewindDocument {
@@ -14,7 +14,7 @@ struct RewindRequests<Engine: MetadataEngine>: BucketAdministration {
                 .badRequest, "MalformedRequest",
                 "'\(request.to.prefix(64))' is no moment; write a time like 2026-12-24T18:00:00Z, or an index of the log.")
         }
-        if case .time(let time) = moment, time > S3ServiceConfiguration.systemClock() {
+        if case .time(let time) = moment, time > engine.time.now {
             throw AdminError(.badRequest, "MalformedRequest", "The time \(moment.text) is still to come.")
         }
         var bucket = BucketReference(name: request.bucket, requiredOwner: nil)

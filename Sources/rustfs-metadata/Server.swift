@@ -78,6 +78,7 @@ private struct Node: Service {
         let secrets = try MasterSecrets.load(configuration)
         let engine = try await EngineOpening.replicated(engineConfiguration, cluster)
         server.metrics.registerReplication(engine)
+        server.metrics.registerClock(engine)
         try await run(engine, masterSecrets: secrets, on: loops) { try await engine.start() }
     }
 
@@ -121,7 +122,7 @@ private struct Node: Service {
         peers: SocketAddress?
     ) async throws {
         let status = NodeStatus()
-        let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners)
+        let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
         let s3 = HTTPServer(
             configuration: try s3Configuration(), handler: backend.s3Handler, eventLoopGroup: loops, logger: logger)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }

@@ -116,13 +116,12 @@ extension CoordinatedEngine {
         }
     }
 
-    /// Where the change feed has to begin to have no more than so many bytes and nothing older; nil: it is so already.
-    /// - Parameter milliseconds: UTC.
+    /// Where the change feed has to begin to have no more than so many bytes and nothing expired; nil: it is so already.
     package func changesStart(
-        keepingByteCount byteCount: UInt64, since milliseconds: UInt64
+        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges
     ) async throws(MetadataError) -> CommitPosition? {
         try await read(.eventual) { reader throws(MetadataReadError) in
-            try reader.metadata.changesStart(keepingByteCount: byteCount, since: milliseconds)
+            try reader.metadata.changesStart(keepingByteCount: byteCount, without: expired)
         }
     }
 
@@ -135,7 +134,8 @@ extension CoordinatedEngine {
     package func findVersion(_ request: FindVersion) async throws(MetadataError) -> VersionID {
         let found = try await read(in: try await view(request.read), into: PartialPage(VersionID?.none)) {
             reader, partial throws(MetadataReadError) in
-            try reader.metadata.findVersion(request, in: try reader.bucket(request.bucket), into: &partial)
+            try reader.metadata.findVersion(
+                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now)
         }
         guard let found else { throw MetadataError(.noSuchKey) }
         return found
@@ -194,7 +194,8 @@ extension CoordinatedEngine {
 
     private func listObjects(_ request: ListObjects, in view: EngineView) async throws(MetadataError) -> ListObjectsPage {
         try await read(in: view, into: PartialPage(.empty)) { reader, partial throws(MetadataReadError) in
-            try reader.metadata.listObjects(request, in: try reader.bucket(request.bucket), into: &partial)
+            try reader.metadata.listObjects(
+                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now)
         }
     }
 
@@ -329,6 +330,8 @@ struct EngineReader {
 
     private func version(_ request: GetObject, in bucket: BucketRecord) throws(MetadataReadError) -> FoundVersion {
         let version = try metadata.version(of: request.key, id: request.versionID, in: bucket)
+        // A version with an id is the one that was found for the moment, whatever its date.
+        if case .version? = request.versionID { return version }
         if let moment = request.moment, !moment.includes(version.position, version.record.modifiedMilliseconds) {
             throw .replacedNullVersion
         }

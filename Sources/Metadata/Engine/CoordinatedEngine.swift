@@ -16,6 +16,8 @@ package protocol CoordinatedEngine: MetadataEngine where BodyReader == LocalObje
     var readThreads: NIOThreadPool { get }
     /// Gives what `bodies` cannot; nil on a single node.
     var bodyFallback: (any BodyFallback)? { get }
+    /// The one way to ask what time it is for anything that is stored, expires or is deleted. Never suspends nor blocks.
+    var time: TimeBounds { get }
 
     /// Deletes bodies that nothing refers to or will refer to, wherever they are.
     func deleteOrphans(_ ids: [BodyID]) async

@@ -1,7 +1,11 @@
-/// The proposer's time and number for operations: each is taken once, here, and never goes backwards.
+/// The proposer's time and number for operations: each is taken once, here. In a cluster the leader may correct the time.
 ///
-/// Held under the write queue's lock, so that times ascend in the order of the operations.
+/// Held under the write queue's lock, so that times ascend in the order of the operations unless the clock is set back.
 package struct ProposalStamp: Sendable {
+    /// The time stands still until the clock has made up for a step back of this size. A larger step is followed, because it may be the
+    /// correction of a clock that was ahead.
+    private static var stepMillisecondsMax: UInt64 { 1000 }
+
     private let clock: @Sendable () -> UInt64
     private var lastMilliseconds: UInt64 = 0
     private var lastOperationID: UInt64
@@ -13,7 +17,8 @@ package struct ProposalStamp: Sendable {
     }
 
     package mutating func operation(_ payload: MetadataOperation.Payload) -> MetadataOperation {
-        lastMilliseconds = max(lastMilliseconds, clock())
+        let now = clock()
+        if now > lastMilliseconds || lastMilliseconds - now > Self.stepMillisecondsMax { lastMilliseconds = now }
         lastOperationID += 1
         var operation = MetadataOperation(opID: lastOperationID, timestamp: lastMilliseconds, payload: payload)
         operation.cause = payload.cause

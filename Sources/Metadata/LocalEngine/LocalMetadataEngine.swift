@@ -25,6 +25,7 @@ package final class LocalMetadataEngine: CoordinatedEngine {
     package let fileSystem: any FileSystem
     let writer: GroupWriter
     private let space: SpaceReserve
+    private let clock: @Sendable () -> UInt64
     private let bodyThreads: NIOThreadPool
     private let sweep: Task<Void, Never>
     private let closing = Mutex<Task<Void, Never>?>(nil)
@@ -63,6 +64,7 @@ package final class LocalMetadataEngine: CoordinatedEngine {
         readThreads.start()
         self.store = store
         keyValuePath = path
+        clock = configuration.clock
         self.fileSystem = fileSystem
     }
 
@@ -117,6 +119,8 @@ package final class LocalMetadataEngine: CoordinatedEngine {
 
     /// There is no replicated log.
     package var appliedIndex: UInt64? { nil }
+
+    package var time: TimeBounds { TimeBounds(clock: clock()) }
 
     // MARK: Bodies
 

@@ -21,7 +21,7 @@ package struct LocalMetadataEngineConfiguration: Sendable {
     /// available, in bytes; deletions below a quarter of it, and large bodies below twice as much. The store itself stops for
     /// good when the disk is full under it, so it must not come to that.
     package var reservedByteCount: UInt64 = 256 << 20
-    /// Milliseconds UTC. What it says is made monotonic.
+    /// Milliseconds UTC.
     package var clock: @Sendable () -> UInt64 = LocalMetadataEngineConfiguration.systemClock
     /// Of the bodies, and for asking what space is left.
     package var fileSystem: any FileSystem = POSIXFileSystem()

@@ -107,9 +107,12 @@ extension MetadataReader {
 }
 
 extension MetadataReader {
-    /// See `CoordinatedEngine.changesStart`. It looks at some forty changes, however many there are.
+    /// So many changes go by their dates in one call.
+    private static var datedCountMax: Int { 100_000 }
+
+    /// See `CoordinatedEngine.changesStart`. It looks at some forty changes, and at those that go by their dates.
     package func changesStart(
-        keepingByteCount byteCount: UInt64, since milliseconds: UInt64
+        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges
     ) throws(MetadataReadError) -> CommitPosition? {
         guard let history = try changeHistory() else { return nil }
         var cursor = try cursor(in: KeySchema.changes, from: KeySchema.change(history.start), to: KeySchema.pastChanges)
@@ -125,13 +128,24 @@ extension MetadataReader {
             let key = KeySchema.change(CommitPosition(index: middle, offset: 0))
             do throws(KeyValueStoreError) { try cursor.seek(to: key) } catch { throw MetadataReadError(error) }
             let isKept: Bool
-            if cursor.isValid {
+            if cursor.isValid, let position = cursor.withKey({ KeySchema.changePosition(in: $0) }) {
                 let record = try cursor.decodeValue(ChangeRecord.decode)
-                isKept = end - record.precedingByteCount <= byteCount && record.timestamp >= milliseconds
+                isKept = end - record.precedingByteCount <= byteCount && position.index > expired.index
             } else {
                 isKept = true
             }
             if isKept { high = middle } else { low = middle + 1 }
+        }
+        // One by one, because dates need not ascend: a change that a wrong clock has dated long ago must not take newer ones with it.
+        do throws(KeyValueStoreError) { try cursor.seek(to: KeySchema.change(CommitPosition(index: low, offset: 0))) } catch {
+            throw MetadataReadError(error)
+        }
+        for _ in 0..<Self.datedCountMax {
+            guard cursor.isValid, let position = cursor.withKey({ KeySchema.changePosition(in: $0) }),
+                position.index <= expired.datedIndex, try cursor.decodeValue(ChangeRecord.decode).timestamp < expired.before
+            else { break }
+            low = position.index + 1
+            try cursor.step()
         }
         return low > history.start.index ? CommitPosition(index: low, offset: 0) : nil
     }

@@ -20,11 +20,12 @@ extension MetadataReader {
     /// scan goes on to the next one that would be shown. The cost of a page depends neither on how many keys a folder holds
     /// nor on how many old versions a key has.
     package func listObjects(
-        _ request: ListObjects, in bucket: BucketRecord, into partial: inout PartialPage<ListObjectsPage>
+        _ request: ListObjects, in bucket: BucketRecord, into partial: inout PartialPage<ListObjectsPage>,
+        present: UInt64 = .max
     ) throws(MetadataReadError) {
         let countMax = min(max(request.maxKeys, 0), Self.pageCountMax)
         let range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.startAfter)
-        var lookingBack = request.moment.map(LookingBack.init)
+        var lookingBack = request.moment.map { LookingBack($0, present: present) }
         var position: [UInt8]?
         if case .at(let key) = partial.place { position = key } else { try lookingBack?.check(bucket, self) }
         partial.place = .end

@@ -2,11 +2,12 @@ import KeyValueStore
 
 extension MetadataReader {
     /// Goes on looking for the version that was the newest of a key at a moment.
+    /// - Parameter present: milliseconds UTC; later dates are known to be wrong.
     /// - Throws: `.noSuchKey` if that was a delete marker; `.pastUnknown`; `.invalidArgument` for a moment that is still to come.
     package func findVersion(
-        _ request: FindVersion, in bucket: BucketRecord, into partial: inout PartialPage<VersionID?>
+        _ request: FindVersion, in bucket: BucketRecord, into partial: inout PartialPage<VersionID?>, present: UInt64 = .max
     ) throws(MetadataReadError) {
-        var lookingBack = LookingBack(request.moment)
+        var lookingBack = LookingBack(request.moment, present: present)
         var position: [UInt8]?
         if case .at(let key) = partial.place { position = key } else { try lookingBack.check(bucket, self) }
         partial.place = .end
@@ -48,6 +49,8 @@ struct LookingBack {
     enum Finding { case there, later, unknown }
 
     private let moment: Moment
+    /// Nil: the moment is an index, and dates do not matter.
+    private var futureDates: FutureDates?
     /// Later versions in a row, and the key that they began with.
     private var laterCount = 0
     private var laterKey: [UInt8] = []
@@ -55,10 +58,22 @@ struct LookingBack {
     /// After so many some are leapt over if they are of one key, such as one that is written every second.
     private static var leapCount: Int { 64 }
 
-    init(_ moment: Moment) { self.moment = moment }
+    init(_ moment: Moment, present: UInt64) {
+        self.moment = moment
+        if case .time(let time) = moment { futureDates = FutureDates(time: time, present: present) }
+    }
+
+    /// Of a write with that date. - Parameter moment: this one's, or a little later.
+    private mutating func finding(
+        _ position: CommitPosition, _ date: UInt64, at moment: Moment, _ metadata: MetadataReader<some KeyValueReader>
+    ) throws(MetadataReadError) -> Finding {
+        if moment.includes(position, date) { return .there }
+        guard futureDates?.isFuture(date) == true else { return .later }
+        return try futureDates?.finding(at: position.index, metadata) ?? .unknown
+    }
 
     /// - Throws: `.pastUnknown` if nothing can be told of the bucket at that moment; `.invalidArgument` if it is still to come.
-    func check(_ bucket: BucketRecord, _ metadata: MetadataReader<some KeyValueReader>) throws(MetadataReadError) {
+    mutating func check(_ bucket: BucketRecord, _ metadata: MetadataReader<some KeyValueReader>) throws(MetadataReadError) {
         guard bucket.versioning != .unversioned else {
             throw .failed(.pastUnknown, "The bucket keeps no versions. Once versioning is enabled, it can be looked back at.")
         }
@@ -67,7 +82,16 @@ struct LookingBack {
         let start = bucket.versioned?.milliseconds ?? history?.firstMilliseconds
         switch moment {
         case .time(let time):
-            guard time >= bucket.createdMilliseconds else {
+            if let start, futureDates?.isFuture(start) == true, let position = bucket.versioned?.position ?? history?.beginning
+            {
+                guard try futureDates?.finding(at: position.index, metadata) == .there else {
+                    throw .pastUnknown(
+                        "A wrong clock has dated the start of the bucket's versions in the future. Ask for a later time, or an index.",
+                        from: nil)
+                }
+                return
+            }
+            guard time >= bucket.createdMilliseconds || futureDates?.isFuture(bucket.createdMilliseconds) == true else {
                 throw .pastUnknown("The bucket did not exist then.", from: bucket.createdMilliseconds)
             }
             guard let start, time >= start else {
@@ -91,11 +115,13 @@ struct LookingBack {
         at head: VersionRecordHead, _ scan: inout KeyScan<Reader>, _ bucket: BucketRecord, _ metadata: MetadataReader<Reader>
     ) throws(MetadataReadError) -> Finding {
         let position = try scan.versionPosition()
-        guard !moment.includes(position, head.modifiedMilliseconds) else {
+        // A null version may be replaced before it is read, and only its date tells whether it is still the same.
+        guard !head.isNull || moment.includes(position, head.modifiedMilliseconds) else { return .unknown }
+        let found = try finding(position, head.modifiedMilliseconds, at: moment, metadata)
+        guard found == .later else {
             laterCount = 0
-            return .there
+            return found
         }
-        guard !head.isNull else { return .unknown }
         laterCount += 1
         guard laterCount.isMultiple(of: Self.leapCount), !moment.withClockError.includes(position, head.modifiedMilliseconds)
         else {
@@ -114,13 +140,13 @@ struct LookingBack {
         {
             return .unknown
         }
-        try leap(from: position, &scan, KeySchema.allOf(bucket.id, key)) { KeySchema.version(bucket.id, key, $0) }
+        try leap(from: position, &scan, KeySchema.allOf(bucket.id, key), metadata) { KeySchema.version(bucket.id, key, $0) }
         return .later
     }
 
     /// To the first version that may be from before the moment, by halves.
-    private func leap<Reader>(
-        from position: CommitPosition, _ scan: inout KeyScan<Reader>, _ versions: [UInt8],
+    private mutating func leap<Reader>(
+        from position: CommitPosition, _ scan: inout KeyScan<Reader>, _ versions: [UInt8], _ metadata: MetadataReader<Reader>,
         _ storeKey: (CommitPosition) -> [UInt8]
     ) throws(MetadataReadError) {
         var (early, late) = (UInt64(0), position)
@@ -131,7 +157,7 @@ struct LookingBack {
             if scan.isValid, scan.cursor.withKey({ $0.starts(with: versions.span) }) {
                 let head = try scan.cursor.decodeValue(VersionRecordHead.decode)
                 let found = try scan.versionPosition()
-                isLate = !moment.withClockError.includes(found, head.modifiedMilliseconds)
+                isLate = try finding(found, head.modifiedMilliseconds, at: moment.withClockError, metadata) == .later
                 if isLate { late = found }
             }
             if !isLate { early = middle }
@@ -154,7 +180,8 @@ extension KeyScan {
 extension MetadataError {
     package static let replacedNullVersion = MetadataError(
         .pastUnknown,
-        "The object was written while versioning was suspended, and what it replaced is not kept. It may have been there then.")
+        "The object was written while versioning was suspended, and what it replaced is not kept, or a wrong clock has dated it in the "
+            + "future. It may have been there then.")
 }
 
 extension MetadataReadError {

@@ -2,7 +2,7 @@
 package enum Moment: Hashable, Sendable {
     /// Right after this entry of the log.
     case index(UInt64)
-    /// Milliseconds UTC, by the clocks of the nodes that took the writes. What was written at that time is included.
+    /// Milliseconds UTC, compared with the dates of the writes. What was written at that time is included.
     case time(UInt64)
 
     /// Whether a version was written by then.

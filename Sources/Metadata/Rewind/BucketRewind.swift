@@ -137,7 +137,7 @@ package struct BucketRewind<Engine: MetadataEngine>: Sendable {
                     do throws(MetadataError) {
                         let outcome = try await settle(candidate, isTrial: isTrial)
                         return .success(outcome.map { Key(candidate, $0) })
-                    } catch { return .failure(error) }
+                    } catch { return error.code == .pastUnknown ? .success(Key(candidate, .unknown)) : .failure(error) }
                 }
             }
             var results: [Result<Key?, MetadataError>] = []

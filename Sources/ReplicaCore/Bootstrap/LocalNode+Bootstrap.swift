@@ -16,6 +16,7 @@ extension LocalNode {
             if case .bootstrapping(let bootstrap) = phase { send(.bootstrap(bootstrap.report), to: sender) }
         case .refusal(let refusal): refused(refusal, by: sender)
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotRequest, .snapshotChunk, .snapshotAnswer, .command,
+            .clockRequest, .clockAnswer,
             .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .store, .health:
             break
         }

@@ -71,6 +71,8 @@ extension PeerMessage {
         case refusal = 50
         case freeSpace = 51
         case health = 52
+        case clockRequest = 55
+        case clockAnswer = 56
         case command = 64
         case commandAnswer = 65
         case digestRequest = 66
@@ -90,6 +92,7 @@ extension PeerMessage {
         switch self {
         case .raft(_, .append(let request)): request.entries.reduce(64) { $0 + $1.payload.count + 13 }
         case .forward(let forward): forward.commands.reduce(64) { $0 + $1.payload.count + 5 }
+        case .clockRequest, .clockAnswer: 64
         case .snapshotChunk(let chunk): chunk.bytes.count + 64
         case .raft, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap,
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:

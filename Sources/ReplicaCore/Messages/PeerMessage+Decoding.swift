@@ -36,6 +36,10 @@ extension BytesReader {
         case .freeSpace: return .freeSpace(try readUInt64())
         case .health: return .health(try readHealthReport())
         case .refusal: return .refusal(try readCode("refusal"))
+        case .clockRequest, .clockAnswer:
+            let request = ClockRequest(start: try readUInt64(), sentAt: ClockReading(nanoseconds: try readUInt64()))
+            if kind == .clockRequest { return .clockRequest(request) }
+            return .clockAnswer(ClockAnswer(request: request, milliseconds: try readUInt64()))
         case .command: return .command(try readCommandRequest())
         case .commandAnswer: return .commandAnswer(try readCommandAnswer())
         case .digestRequest: return .digestRequest(DigestRequest(index: try readIndex("index")))
@@ -98,6 +102,7 @@ extension BytesReader {
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
+            .clockRequest, .clockAnswer,
             .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace,
             .health:
             preconditionFailure("a kind that is not of the core")

@@ -44,6 +44,15 @@ extension [UInt8] {
             append(.freeSpace)
             appendLittleEndian(byteCount)
         case .health(let report): append(report)
+        case .clockRequest(let request):
+            append(.clockRequest)
+            appendLittleEndian(request.start)
+            appendLittleEndian(request.sentAt.nanoseconds)
+        case .clockAnswer(let answer):
+            append(.clockAnswer)
+            appendLittleEndian(answer.request.start)
+            appendLittleEndian(answer.request.sentAt.nanoseconds)
+            appendLittleEndian(answer.milliseconds)
         case .refusal(let refusal):
             append(.refusal)
             append(refusal.rawValue)

@@ -35,6 +35,8 @@ package enum PeerMessage: Hashable, Sendable {
     case progress(LeaderProgress)
     /// Asks to be told.
     case awaitProgress(AwaitProgress)
+    case clockRequest(ClockRequest)
+    case clockAnswer(ClockAnswer)
     case snapshotOffer(SnapshotOffer)
     case snapshotRequest(SnapshotRequest)
     case snapshotChunk(SnapshotChunk)
@@ -62,7 +64,7 @@ package enum PeerMessage: Hashable, Sendable {
         // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
-        case .raft, .health: .control
+        case .raft, .health, .clockRequest, .clockAnswer: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:

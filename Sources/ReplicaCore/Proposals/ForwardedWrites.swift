@@ -42,8 +42,11 @@ struct ForwardedWrites: Sendable {
             local.effects.append(.note(.malformedForward(from: sender)))
             return .refused(.malformed)
         }
+        // The sender tries again with its next tick.
+        guard !local.awaitsClocks else { return .refused(.overloaded) }
+        let commands = local.dated(forward.commands)
         do throws(ProposalRefusal) {
-            let place = try local.core.propose(forward.commands.map(\.payload))
+            let place = try local.core.propose(commands.map(\.payload))
             note(forward.commands, at: place.first, of: sender)
             return .appended(first: place.first)
         } catch { return .refused(ForwardAnswer.Refusal(error)) }

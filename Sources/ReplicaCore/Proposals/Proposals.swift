@@ -79,6 +79,7 @@ struct Proposals: Sendable {
             openSession(&local)
             return
         }
+        guard !writes.waiting.isEmpty, !(local.isLeader && local.awaitsClocks) else { return }
         while !writes.waiting.isEmpty, !isBlocked {
             let sequenceNumbers = writes.takeBatch(
                 countMax: local.settings.batchCountMax, byteCountMax: local.settings.batchByteCountMax)
@@ -127,6 +128,7 @@ struct Proposals: Sendable {
     private mutating func append(
         _ commands: [ForwardedCommand], _ sequenceNumbers: [SequenceNumber], _ local: inout LocalNode
     ) {
+        let commands = local.dated(commands)
         do throws(ProposalRefusal) {
             let place = try local.core.propose(commands.map(\.payload))
             attempted(sequenceNumbers, Attempt(term: place.term, sequence: 0, sentAt: local.now, index: place.first))

@@ -43,6 +43,9 @@ package struct LocalNode: Sendable {
     /// On the disk of the store; nil: not known.
     var freeByteCount: UInt64?
     var peers = Peers()
+    var clocks = MemberClocks()
+    /// The driver has told what the wall clock says.
+    var hasWallClock = false
     /// A node that is about to become a member.
     private(set) var newcomer: ConfiguredNode?
     /// Since when others say that this node is no member, while no leader speaks to it.

@@ -75,7 +75,10 @@ package struct Replica: Sendable {
         switch event {
         case .tick: tick()
         case .received(let envelope): receive(envelope)
-        case .connected(let node): local.connected(node)
+        case .wallClock(let milliseconds): local.take(wallClock: milliseconds)
+        case .connected(let node):
+            local.connected(node)
+            local.askForClock(of: node)
         case .connectionLost(let node):
             local.peers.lost(node)
             local.core.connectionLost(to: node)
@@ -149,6 +152,8 @@ package struct Replica: Sendable {
         case .raft(let term, let body): local.step(Message(from: sender, to: local.id, term: term, body))
         case .forward(let forward): proposals.receive(forward, from: sender, &local)
         case .forwardAnswer(let answer): proposals.receive(answer, &local)
+        case .clockRequest(let request): local.answer(request, from: sender)
+        case .clockAnswer(let answer): local.take(answer, from: sender)
         case .progress(let progress): proposals.receive(progress, &local)
         case .awaitProgress(let request): proposals.receive(request, from: sender, local)
         case .snapshotOffer(let offer): snapshots.receive(offer, from: sender, &local)
@@ -202,6 +207,7 @@ package struct Replica: Sendable {
         if local.isMember {
             local.core.tick()
             logWrites.watch(&local)
+            local.askForClocks()
         }
         proposals.tick(&local)
         reads.tick(&local)
@@ -329,7 +335,7 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .observed,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .observed, .wallClock,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -64,6 +64,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
     private let timeout: UInt64
     private let stamp: SharedStamp
     private let space: SpaceWatch
+    private let clocks: ClockWatch
     private let closing = Mutex<Task<Void, Never>?>(nil)
 
     /// Recovers the node's data. Blocks: not for event loops. `start` must follow, then `close`.
@@ -96,8 +97,10 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
             try? bodyThreads.syncShutdownGracefully()
             throw error
         }
+        let clocks = ClockWatch(configuration.clock)
+        self.clocks = clocks
         let stamp = SharedStamp(
-            ProposalStamp(clock: configuration.clock, lastOperationID: node.publication.appliedIndex ?? 0))
+            ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
         keeper = BodyKeeper(
             node.bodies, ledger, publication: node.publication, lifetimes: lifetimes, threads: readThreads,
             settings: configuration.bodyKeeper, logger: logger, onReport: { node.post(.event(.bodies($0))) }
@@ -125,6 +128,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
 
     /// Begins to talk to the peers. - Returns: the address where they reach this node.
     package func start() async throws -> SocketAddress {
+        clocks.start(node)
         let address = try await node.start()
         space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
         space.watchSnapshot(of: node, threads: readThreads)
@@ -144,6 +148,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
 
     private func shutDown() async {
         space.stop()
+        clocks.stop()
         restorer.cancel()
         await keeper.close()
         await node.close()
@@ -156,6 +161,11 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
 
     /// The last entry of the log that reads on this node see; nil once it is closed.
     package var appliedIndex: UInt64? { publication.appliedIndex }
+
+    package var time: TimeBounds { clocks.time }
+
+    /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
+    package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
 
     // MARK: Writes
 

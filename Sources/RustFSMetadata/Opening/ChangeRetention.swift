@@ -1,4 +1,3 @@
-import FoundationEssentials
 import Logging
 package import Metadata
 
@@ -21,18 +20,23 @@ package struct ChangeRetention: Sendable {
 
     /// Returns when cancelled.
     package func run(on engine: some CoordinatedEngine) async {
+        let start = ContinuousClock.now
+        var ages = ChangeAges(ageMillisecondsMax: ageMillisecondsMax)
+        // Every node keeps track, because any may come to be in charge.
+        func expired() async throws(Metadata.MetadataError) -> ExpiredChanges {
+            let index = try await engine.index(of: .eventual)
+            return ages.expired(after: UInt64(start.duration(to: .now).milliseconds), index: index, time: engine.time)
+        }
+        _ = try? await expired()
         while (try? await Task.sleep(for: Self.period)) != nil {
-            guard isInCharge() else { continue }
-            do throws(Metadata.MetadataError) { try await trim(engine) } catch {
+            do throws(Metadata.MetadataError) {
+                let old = try await expired()
+                guard isInCharge(), let position = try await engine.changesStart(keepingByteCount: byteCountMax, without: old)
+                else { continue }
+                try await engine.trimChanges(before: position)
+            } catch {
                 logger.info("the change feed could not be shortened, and will be later", metadata: ["error": "\(error)"])
             }
         }
-    }
-
-    private func trim(_ engine: some CoordinatedEngine) async throws(Metadata.MetadataError) {
-        let now = UInt64(max(0, Date.now.timeIntervalSince1970 * 1000))
-        let position = try await engine.changesStart(
-            keepingByteCount: byteCountMax, since: now - min(now, ageMillisecondsMax))
-        if let position { try await engine.trimChanges(before: position) }
     }
 }

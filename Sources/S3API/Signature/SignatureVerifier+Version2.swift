@@ -11,7 +11,7 @@ extension SignatureVerifier {
         switch presented.place {
         case .header(let timestamp):
             let skew = limits.clockSkewSecondsMax
-            guard abs(timestamp.seconds - now.seconds) <= skew else {
+            guard limits.allowsSigningTime(timestamp, now: now) else {
                 throw .timeTooSkewed(request: timestamp.iso8601, server: now, secondsMax: skew)
             }
         case .query(let expiry):

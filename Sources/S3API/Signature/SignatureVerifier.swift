@@ -206,7 +206,7 @@ package final class SignatureVerifier: Sendable {
         let skew = limits.clockSkewSecondsMax
         switch presented.place {
         case .header:
-            guard abs(presented.timestamp.seconds - now.seconds) <= skew else {
+            guard limits.allowsSigningTime(presented.timestamp, now: now) else {
                 throw .timeTooSkewed(request: presented.timestampText, server: now, secondsMax: skew)
             }
         case .query(let expiresSeconds):

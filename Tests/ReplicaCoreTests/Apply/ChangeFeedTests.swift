@@ -61,7 +61,8 @@ struct ChangeFeedTests {
         try #require(all.count == 20)
         let reader = MetadataReader(bench.store.makeSnapshot(), tier: .all)
         func keptCount(bytes: UInt64, since: UInt64) throws -> Int {
-            guard let start = try reader.changesStart(keepingByteCount: bytes, since: since) else { return all.count }
+            let expired = ExpiredChanges(before: since, datedIndex: .max)
+            guard let start = try reader.changesStart(keepingByteCount: bytes, without: expired) else { return all.count }
             return all.count { $0.position >= start }
         }
         for count in 1...all.count {

@@ -60,6 +60,8 @@ struct PeerMessageTests {
                     term: Term(3), mark: SnapshotMark(index: LogIndex(9), term: Term(2), configuration: configuration),
                     fingerprint: 1, byteCount: 1000, chunkByteCount: 300, version: ClusterVersion(2))),
             .snapshotRequest(SnapshotRequest(id: id, chunk: 3)),
+            .clockRequest(ClockRequest(start: 2, sentAt: ClockReading(nanoseconds: 3))),
+            .clockAnswer(ClockAnswer(request: ClockRequest(start: 2, sentAt: ClockReading(nanoseconds: 3)), milliseconds: 4)),
             .snapshotChunk(SnapshotChunk(id: id, number: 3, checksum: 77, bytes: [9, 8, 7])),
             .bootstrap(
                 BootstrapReport(
