@@ -34,6 +34,15 @@ install_packages() {
 build_packages=(librocksdb-dev libjemalloc-dev libxml2 zlib1g-dev libstdc++-12-dev libc6-dev binutils git)
 if [[ $(uname -m) == x86_64 ]]; then build_packages+=(bolt-19); fi
 
+# make_venv DIRECTORY REQUIREMENTS: a Python environment with these packages, made anew when the list has changed.
+make_venv() {
+    cmp -s "$2" "$1/requirements.txt" && return 0
+    rm -rf "$1"
+    python3 -m venv "$1"
+    "$1/bin/pip" install --quiet --disable-pip-version-check --requirement "$2"
+    cp "$2" "$1/requirements.txt"
+}
+
 require_swift() {
     command -v swift >/dev/null && return 0
     echo "Swift 6.3 is missing: install the toolchain for Debian 12 and put its usr/bin into PATH." >&2
