@@ -33,6 +33,7 @@ let package = Package(
         .target(name: "Checksum", dependencies: ["CChecksum"]),
         .target(name: "FileSystem"),
         .target(name: "IAM", dependencies: ["AccessPolicy"]),
+        .target(name: "NameLookup", dependencies: [nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
         .target(
             name: "OpenID",
             dependencies: [
@@ -56,7 +57,7 @@ let package = Package(
         .target(
             name: "WebRequests",
             dependencies: [
-                "Addresses", nioCore,
+                "Addresses", "NameLookup", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -124,7 +125,7 @@ let package = Package(
         .target(
             name: "PeerTransport",
             dependencies: [
-                "Addresses", "Checksum", "Telemetry", nioCore,
+                "Addresses", "Checksum", "NameLookup", "Telemetry", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Crypto", package: "swift-crypto"),
@@ -322,6 +323,8 @@ let package = Package(
         .testTarget(name: "FileSystemTests", dependencies: ["FileSystem", "FileSystemTestKit"]),
         .testTarget(name: "IAMTests", dependencies: ["AccessPolicy", "IAM"]),
         .testTarget(
+            name: "NameLookupTests", dependencies: ["NameLookup", nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
+        .testTarget(
             name: "OpenIDTests",
             dependencies: [
                 "Addresses", "OpenID", nioCore,
@@ -499,7 +502,7 @@ for target in package.targets where target.name == "rustfs-metadata" {
 
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
-where target.type != .system && !["CChecksum", "CConsolePages", "CRocksDBLogger"].contains(target.name) {
+where ![.system, .plugin].contains(target.type) && !["CChecksum", "CConsolePages", "CRocksDBLogger"].contains(target.name) {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [
             .enableUpcomingFeature("ExistentialAny"),

@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
+import NameLookup
 import Telemetry
 
 /// The connections that this node sends on. The leading lane comes first; the others follow when it is open, and end with it.
@@ -45,7 +46,7 @@ extension PeerTransport {
         if let literal = try? SocketAddress(ipAddress: address.host, port: address.port) {
             return bootstrap.connect(to: literal)
         }
-        return bootstrap.connect(host: address.host, port: address.port)
+        return bootstrap.resolver(NameResolver(on: eventLoop)).connect(host: address.host, port: address.port)
     }
 
     private func begin(_ connection: OutgoingConnection, on channel: any Channel, at address: NetworkAddress) throws {

@@ -3,6 +3,7 @@ package import NIOCore
 package import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import NameLookup
 import Synchronization
 
 /// Many requests to one service, with bodies of any size in both directions. Connections are used again.
@@ -39,7 +40,9 @@ package final class WebClient: Sendable {
             if connection.channel.isActive, since.duration(to: .now) < Self.idleDurationMax { return connection }
             connection.channel.close(promise: nil)
         }
-        return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        let loop = MultiThreadedEventLoopGroup.singleton.any()
+        return try await ClientBootstrap(group: loop)
+            .resolver(NameResolver(on: loop))
             .connect(host: url.address.host, port: url.address.port) { [url, tls] channel in
                 channel.eventLoop.makeCompletedFuture {
                     let parts = PartQueue()

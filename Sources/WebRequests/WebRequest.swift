@@ -3,6 +3,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import NameLookup
 
 /// A request of ours to another service by HTTP/1.1, by a connection of its own. Redirects are not followed.
 package struct WebRequest: Sendable {
@@ -55,6 +56,7 @@ package struct WebRequest: Sendable {
         let timer = loop.scheduleTask(in: .seconds(secondsMax)) { answer.fail(Failure(description: "no answer in time")) }
         defer { timer.cancel() }
         let connection = ClientBootstrap(group: loop)
+            .resolver(NameResolver(on: loop))
             .connectTimeout(.seconds(secondsMax))
             .channelInitializer { [url, byteCountMax] channel in
                 channel.eventLoop.makeCompletedFuture {

@@ -16,12 +16,13 @@ struct ModuleTests {
         "FileSystem": [],
         // A lock is no thread: `PolicyCache` has one.
         "IAM": ["AccessPolicy", "Synchronization"],
+        "NameLookup": [],
         "OpenID": ["Addresses", "TextFormats", "WebRequests"],
         "Raft": [],
         "StoredBodies": ["Checksum"],
         "Telemetry": [],
         "TextFormats": [],
-        "WebRequests": ["Addresses"],
+        "WebRequests": ["Addresses", "NameLookup"],
         "Configuration": ["Addresses"],
         "GRPCServer": ["HTTPServer"],
         "HTTPServer": ["Addresses"],
@@ -44,7 +45,7 @@ struct ModuleTests {
         ],
         "rustfs-admin": ["Addresses", "AdminDocuments", "Backup", "Migration"],
         "RaftStorage": ["Checksum", "FileSystem", "Raft"],
-        "PeerTransport": ["Addresses", "Checksum", "Telemetry"],
+        "PeerTransport": ["Addresses", "Checksum", "NameLookup", "Telemetry"],
         "Backup": ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"],
         "ReplicaCore": ["Checksum", "KeyValueStore", "Metadata", "Raft", "StoredBodies"],
         "BodyReplication": [
