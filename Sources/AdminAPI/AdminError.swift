@@ -10,6 +10,8 @@ package struct AdminError: Error {
     package var code: String
     /// What is wrong, and what to do.
     package var message: String
+    /// For the log, where the message does not tell it.
+    package var cause: String?
     var headers: HTTPResponseHeaders = [:]
 
     package init(_ status: HTTPResponseStatus, _ code: String, _ message: String, headers: HTTPResponseHeaders = [:]) {

@@ -70,7 +70,7 @@ extension GRPCConnection {
                 self.handlerEnds(call)
                 guard call.phase == .running else { return }
                 let status = failure.map { GRPCStatus(thrown: $0) }
-                if let failure, status?.code == .unknown {
+                if let failure, status?.code == .unknown, status?.cause == nil {
                     self.loop.logger.error("a handler failed", metadata: ["error": "\(failure)"])
                 }
                 self.end(call, status)

@@ -10,7 +10,7 @@ package struct GRPCEncodedMessage: Sendable {
             let bytes: PrefixedBytes = try message.serializedBytes()
             self.bytes = bytes.buffer
         } catch {
-            throw GRPCStatus(.internal, "The answer could not be encoded.")
+            throw GRPCStatus.unencodable(error)
         }
     }
 

@@ -8,6 +8,8 @@ package struct GRPCStatus: Error, Sendable, Equatable, CustomStringConvertible {
     package var message: String
     /// Messages that programs read, such as `ErrorInfo` (see `GRPCStatus+Details.swift`).
     package var details: [Google_Protobuf_Any]
+    /// Why the server has failed: for its log, never for the client. Nil if it is the client's fault.
+    package var cause: String?
 
     package init(_ code: GRPCStatusCode, _ message: String = "", details: [Google_Protobuf_Any] = []) {
         self.code = code
@@ -25,6 +27,12 @@ package enum GRPCStatusCode: UInt8, Sendable, CaseIterable {
 }
 
 extension GRPCStatus {
+    package static func unencodable(_ error: any Error) -> GRPCStatus {
+        var status = GRPCStatus(.internal, "The answer could not be encoded.")
+        status.cause = "the answer could not be encoded: \(error)"
+        return status
+    }
+
     /// What a handler threw. An error that is no status is not told to the client.
     init(thrown error: any Error) {
         self =

@@ -5,6 +5,8 @@ package struct IAMError: Error, Equatable, Sendable {
     package var status: Int
     /// At most 1,024 characters, and none that XML cannot have: messages quote the request.
     package var message: String
+    /// Why the server has failed: for its log, never for the client.
+    package var cause: String?
 
     package init(_ code: String, _ status: Int, _ message: String) {
         self.code = code

@@ -39,6 +39,11 @@ extension MetadataService {
     }
 
     func logRefusal(_ status: GRPCStatus, _ context: GRPCContext) {
+        if let cause = status.cause {
+            s3.logFailure(
+                ofCall: context.headers.first(name: ":path") ?? "", code: "\(status.code)",
+                isPassing: status.code == .unavailable, cause: cause)
+        }
         guard status.code == .permissionDenied || status.code == .unauthenticated else { return }
         s3.audit.write(
             call: context.headers.first(name: ":path") ?? "", isDenial: status.code == .permissionDenied,

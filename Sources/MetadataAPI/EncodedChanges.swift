@@ -41,7 +41,7 @@ struct EncodedChanges: Sendable {
     }
 
     private static func encode(_ message: RPCWatchResponse) throws(GRPCStatus) -> [UInt8] {
-        do { return try message.serializedBytes() } catch { throw GRPCStatus(.internal, "The answer could not be encoded.") }
+        do { return try message.serializedBytes() } catch { throw GRPCStatus.unencodable(error) }
     }
 
     /// Those behind a position that a watcher is to see.

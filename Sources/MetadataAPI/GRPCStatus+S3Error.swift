@@ -13,6 +13,7 @@ extension GRPCStatus {
     init(_ error: S3Error, metadata: [String: String]) {
         self = GRPCStatus(GRPCStatusCode(error), error.message).with(
             reason: error.code, domain: Self.domain, metadata: metadata)
+        if error.status.code >= 500, code != .unimplemented { cause = error.cause ?? error.message }
         if code == .unavailable { self = with(retryDelay: .seconds(1)) }
     }
 }

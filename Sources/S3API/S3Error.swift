@@ -8,6 +8,8 @@ package struct S3Error: Error, Sendable, Equatable {
     var isUnavailable = false
     /// What was asked for may have been done, or may still be.
     package var isOutcomeUnknown = false
+    /// Why the server has failed: for its log, never for the client.
+    package var cause: String?
     package var status: HTTPResponseStatus
     package var message: String
     /// Further elements of the error document, in order (`BucketName`, `Key`, `ArgumentName`, `ArgumentValue`, `StringToSign` …).

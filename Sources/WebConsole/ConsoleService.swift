@@ -194,5 +194,8 @@ extension HTTPRequest {
 extension AdminError {
     fileprivate static let noSuchPage = AdminError(.notFound, "NotFound", "The console has no such page.")
 
-    init(_ error: S3Error) { self.init(error.status, error.code, error.message) }
+    init(_ error: S3Error) {
+        self.init(error.status, error.code, error.message)
+        cause = error.cause
+    }
 }

@@ -56,6 +56,7 @@ extension AdminError {
         self.init(
             isUnknown ? .gatewayTimeout : HTTPResponseStatus(statusCode: error.status),
             isUnknown ? AdminErrorDocument.unknownOutcome : error.code, error.message)
+        cause = error.cause
     }
 }
 

@@ -51,7 +51,7 @@ extension BucketPolicy {
         }
         let directory = IAMDirectory(engine.accessRecords, cache: PolicyCache()) { owners[$0]?.canonicalID }
         do throws(IAMError) { self.init(text: text, principalIDs: try directory.principalIDs(in: policy)) } catch {
-            throw error.status == 400 ? .malformedPolicy(error.message) : .internalError
+            throw error.status == 400 ? .malformedPolicy(error.message) : .internalError(because: error.cause ?? error.message)
         }
     }
 }

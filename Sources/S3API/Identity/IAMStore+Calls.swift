@@ -96,5 +96,6 @@ extension IAMError {
     init(_ error: S3Error) {
         // IAM has a name of its own for what S3 calls `InvalidAccessKeyId`.
         self = error.isUnknownCredential ? .invalidToken : IAMError(error.code, Int(error.status.code), error.message)
+        cause = error.cause
     }
 }

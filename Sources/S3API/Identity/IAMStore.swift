@@ -132,7 +132,7 @@ extension IAMStore: RecordedCredentials {
             switch error {
             case .expiredToken: throw .tokenExpired
             case .invalidToken: throw .tokenInvalid
-            default: throw .internalError
+            default: throw .internalError(because: error.cause ?? error.message)
             }
         }
     }

@@ -40,6 +40,7 @@ extension S3Service {
             return (HTTPResponse(status: .ok, headers: headers, body: .bytes(document)), action, nil)
         } catch {
             audit.write(S3Error(error), request, requestID: requestID)
+            logFailure(S3Error(error), of: "IAM", requestID: requestID)
             let response = HTTPResponse(
                 status: HTTPResponseStatus(statusCode: error.status), headers: headers,
                 body: .bytes(IAMDocument.error(error, requestID: requestID)))
@@ -107,5 +108,6 @@ extension S3Service {
 extension S3Error {
     fileprivate init(_ error: IAMError) {
         self.init(error.code, HTTPResponseStatus(statusCode: error.status), error.message)
+        cause = error.cause
     }
 }

@@ -77,7 +77,9 @@ extension S3Operations {
     ) async throws(S3Error) -> ByteBuffer {
         if let bytes = reader.inlineBytes {
             let start = bytes.readerIndex + Int(range.lowerBound)
-            guard let slice = bytes.getSlice(at: start, length: range.count) else { throw .internalError }
+            guard let slice = bytes.getSlice(at: start, length: range.count) else {
+                throw .internalError(because: "an object has fewer bytes than its record says")
+            }
             return slice
         }
         return try await request.answering { () async throws(MetadataError) in
@@ -110,7 +112,7 @@ extension S3Operations {
             hasher = try await hashing(piece, with: hasher, on: request.eventLoop)
             try await request.answering { () async throws(MetadataError) in try await writer.write(piece) }
             offset = position
-            do { current = try await following } catch { throw (error as? S3Error) ?? .internalError }
+            do { current = try await following } catch { throw (error as? S3Error) ?? .internalError(because: "\(error)") }
         }
         return hasher
     }

@@ -67,7 +67,7 @@ extension S3Operations {
                 case .success(let result):
                     if !list.isQuiet { document.deleted(item, result) }
                 case .failure(let error): document.deletionError(item, S3Error(error, for: request))
-                case nil: document.deletionError(item, .internalError)
+                case nil: document.deletionError(item, .internalError(because: "a deletion has no outcome"))
                 }
             }
         }

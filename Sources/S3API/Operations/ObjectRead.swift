@@ -66,7 +66,9 @@ package final class ObjectRead: Sendable {
             let byteCount = range.upperBound - range.lowerBound
             guard let bytes else { return HTTPResponse(status: status, headers: headers, body: .omitted(byteCount: byteCount)) }
             let start = bytes.readerIndex + Int(range.lowerBound)
-            guard let slice = bytes.getSlice(at: start, length: Int(byteCount)) else { throw .internalError }
+            guard let slice = bytes.getSlice(at: start, length: Int(byteCount)) else {
+                throw .internalError(because: "an object has fewer bytes than its record says")
+            }
             return HTTPResponse(status: status, headers: headers, body: .bytes(slice))
         }
     }
@@ -98,7 +100,7 @@ package final class ObjectRead: Sendable {
         for part in info.parts {
             // The sum of the parts is the object's size, which fits in 64 bits; a record where it does not is damage.
             let (end, overflow) = offset.addingReportingOverflow(part.size)
-            guard !overflow, end <= info.size else { throw .internalError }
+            guard !overflow, end <= info.size else { throw .internalError(because: "the parts of an object exceed its size") }
             if part.number == number { return part.size == 0 ? nil : offset..<end }
             offset = end
         }

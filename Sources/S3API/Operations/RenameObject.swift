@@ -131,7 +131,7 @@ extension S3Operations {
                 }
             }
         }
-        throw absence ?? refusal ?? .internalError
+        throw absence ?? refusal ?? .internalError(because: "a rename has no source to try")
     }
 
     /// An object takes its tags, storage class and access control list along. The caller must be allowed to put such an object at the new

@@ -60,6 +60,9 @@ extension S3Error {
     package static let partWithoutNumber = invalidRequest("A part's upload needs the query parameter partNumber.")
     package static let partWithoutUpload = invalidRequest("A part's upload needs the query parameter uploadId.")
 
-    package static let internalError = S3Error(
-        "InternalError", .internalServerError, "We encountered an internal error. Please try again.")
+    package static func internalError(because cause: String) -> S3Error {
+        var error = S3Error("InternalError", .internalServerError, "We encountered an internal error. Please try again.")
+        error.cause = cause
+        return error
+    }
 }

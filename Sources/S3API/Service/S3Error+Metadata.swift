@@ -90,7 +90,7 @@ extension S3Error {
                 "InvalidRequest", .badRequest,
                 error.detail.isEmpty ? "The request is beyond a limit of the service." : error.detail)
         case .corruption, .ioError:
-            self = .internalError
+            self = .internalError(because: error.description)
         case .unknownOutcome:
             self.init(
                 "InternalError", .internalServerError,
@@ -129,5 +129,6 @@ extension S3Error {
                 headers: [Detail("Retry-After", "1")])
         }
         isOutcomeUnknown = error.isOutcomeUnknown
+        if status.code >= 500 { cause = error.description }
     }
 }

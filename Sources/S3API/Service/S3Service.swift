@@ -4,6 +4,7 @@ package import Metadata
 package import Metrics
 import NIOCore
 import NIOHTTP1
+import Telemetry
 
 /// The S3 protocol's front: parses, routes, authenticates and verifies each request, and hands it to its operation.
 ///
@@ -21,6 +22,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     let hashing: S3HashingPool
     let logger: Logger
     package let audit: AuditLog
+    private let failures: FailureLog
 
     /// - Parameter metricsFactory: what counts the requests.
     package init(
@@ -46,6 +48,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         self.metrics = S3Metrics(factory: metricsFactory)
         self.logger = logger
         audit = AuditLog(logger)
+        failures = FailureLog(logger)
     }
 
     package func reply(to request: HTTPRequest) -> HTTPReply {
@@ -228,6 +231,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     private func response(to call: S3Call, _ answered: consuming Result<HTTPResponse, S3Error>) -> HTTPResponse {
         switch consume answered {
         case .success(var response):
+            if case .streamed = response.body { logFailures(ofBodyOf: &response, requestID: call.requestID) }
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(call.operation?.metricsName, status: response.status, error: nil, since: call.begin)
             if let operation = call.operation, operation.changesAccess {
@@ -259,11 +263,7 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     }
 
     private func errorResponse(_ error: S3Error, method: HTTPMethod, target: String, requestID: String) -> HTTPResponse {
-        if error.status.code >= 500, error.code != "NotImplemented" {
-            logger.warning(
-                "A request has failed.",
-                metadata: ["code": "\(error.code)", "status": "\(error.status.code)", "request-id": "\(requestID)"])
-        }
+        logFailure(error, requestID: requestID)
         var headers = HTTPResponseHeaders()
         for header in error.headers { headers.add(name: header.name, value: header.value) }
         // Neither HEAD nor 304 has a body: the status and the request id must do.
@@ -276,6 +276,32 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
         }
         addCommonHeaders(&response, requestID: requestID)
         return response
+    }
+
+    /// If it is the server's fault.
+    func logFailure(_ error: S3Error, of interface: String = "S3", requestID: String) {
+        guard error.status.code >= 500 else { return }
+        failures.write(
+            interface, status: Int(error.status.code), code: error.code, cause: error.cause ?? error.message,
+            request: ["request-id": "\(requestID)"])
+    }
+
+    /// A call of gRPC has failed by the server's fault.
+    package func logFailure(ofCall call: String, code: String, isPassing: Bool, cause: String) {
+        failures.write("gRPC", status: isPassing ? 503 : 500, code: code, cause: cause, request: ["request": "\(call)"])
+    }
+
+    /// A body that fails after the status was sent only breaks the transfer off. The log says why, as for a 500.
+    private func logFailures(ofBodyOf response: inout HTTPResponse, requestID: String) {
+        guard case .streamed(let byteCount, let produce) = response.body else { return }
+        response.body = .streamed(byteCount: byteCount) { [self] writer in
+            do {
+                try await produce(writer)
+            } catch let error as MetadataError {
+                logFailure(S3Error(error), requestID: requestID)
+                throw error
+            }
+        }
     }
 
     /// The HTTP server adds `Date`.
