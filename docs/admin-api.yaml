@@ -36,10 +36,11 @@ paths:
         "421": { $ref: "#/components/responses/Error" }
   /health/live:
     get:
-      summary: 200 while the process runs
+      summary: 200 unless a fault has stopped the node and a restart may help
       security: []
       responses:
         "200": { description: It runs, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
+        "503": { description: It should be restarted, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
         "421": { $ref: "#/components/responses/Error" }
   /health/ready:
     get:
@@ -87,6 +88,14 @@ paths:
         "200": { description: At most 1000 changes, content: { application/json: { schema: { $ref: "#/components/schemas/Changes" } } } }
         default: { $ref: "#/components/responses/Error" }
   /metadata/verify:
+    get:
+      summary: The same as POST with an empty object, for earlier clients
+      description: Refused with `CrossSiteRequest` if a browser may have sent it for a page of another site.
+      deprecated: true
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
+        default: { $ref: "#/components/responses/Error" }
     post:
       summary: Compare the states of all members at one index of the log
       description: |
@@ -373,7 +382,7 @@ components:
       required: [status]
       additionalProperties: false
       properties:
-        status: { type: string, enum: [live, ready, not ready] }
+        status: { type: string, enum: [live, failed, ready, not ready] }
         reason: { type: string }
     Version:
       type: object
@@ -422,6 +431,7 @@ components:
             - Busy
             - ChangesExpired
             - CredentialsUnavailable
+            - CrossSiteRequest
             - DidNotCatchUp
             - HistoryChanged
             - IdentityTaken
@@ -548,6 +558,7 @@ components:
       properties:
         snapshot_export: { $ref: "#/components/schemas/SnapshotExport" }
         restore: { $ref: "#/components/schemas/Restore" }
+        program_version: { type: string, description: "Of the node that answers, with its commit." }
         cluster_id: { type: string }
         node_id: { $ref: "#/components/schemas/NodeID" }
         state: { type: string, enum: [forming, waiting, recovering, ready, stopped] }

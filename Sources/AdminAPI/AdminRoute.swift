@@ -12,12 +12,15 @@ package struct AdminRoute: Sendable {
     /// The query's parameters that it knows, besides `timeout_ms`.
     let parameters: Set<String>
     let hasBody: Bool
+    /// It does something, although any web page can have a browser send it.
+    let refusesCrossSite: Bool
     /// What a call does, once it was read, and with its answer once it was performed.
     let event: @Sendable (AdminCall, _ answer: [UInt8]?) -> AuditEvent
     let perform: @Sendable (AdminCall) async throws(AdminError) -> [UInt8]
 
     init(
         _ method: HTTPMethod, _ path: String, action: String, parameters: Set<String> = [], hasBody: Bool = false,
+        refusesCrossSite: Bool = false,
         event: @escaping @Sendable (AdminCall, _ answer: [UInt8]?) -> AuditEvent? = { _, _ in nil },
         perform: @escaping @Sendable (AdminCall) async throws(AdminError) -> [UInt8]
     ) {
@@ -26,14 +29,15 @@ package struct AdminRoute: Sendable {
         self.action = action
         self.parameters = parameters
         self.hasBody = hasBody
+        self.refusesCrossSite = refusesCrossSite
         self.event = { event($0, $1) ?? AuditEvent(action: action, isCommand: method != .GET) }
         self.perform = perform
     }
 
-    /// In the order of docs/admin-api.yaml.
+    /// Those of docs/admin-api.yaml.
     package static let all: [AdminRoute] = [
         .lag, .changes, .verify, .addNode, .removeNode, .replaceNode, .changeAddress, .transferLeadership, .snapshot,
-        .createSnapshot, .restore, .restoreSnapshot, .rewindBucket, .access,
+        .createSnapshot, .restore, .restoreSnapshot, .rewindBucket, .access, .verifyByGet,
     ]
 
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.
@@ -65,7 +69,7 @@ struct AdminCall: Sendable {
     /// The text in the place of `{id}`.
     let pathID: Substring
     let query: [String: String]
-    let body: [UInt8]
+    var body: [UInt8]
 
     /// - Throws: `NotInCluster`.
     var cluster: any ClusterAdministration {

@@ -43,6 +43,9 @@ extension AdminService {
     private func call(
         of request: HTTPRequest, _ route: AdminRoute, _ id: Substring
     ) async throws(AdminError) -> AdminCall {
+        if route.refusesCrossSite, request.mayBeCrossSite {
+            throw AdminError(.forbidden, "CrossSiteRequest", "A browser may have sent this for another site's page: use POST.")
+        }
         let query = try RequestQuery.values(of: request.target, known: route.parameters.union(["timeout_ms"]))
         let body = try await Self.body(of: request)
         if route.hasBody {

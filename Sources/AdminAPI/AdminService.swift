@@ -13,6 +13,8 @@ package struct AdminService: HTTPRequestHandler {
     private let version: String
     private let metrics: PrometheusMetricsFactory
     private let readiness: @Sendable () async -> Readiness
+    private let livenessFault: @Sendable () async -> String?
+    private let failures: FailureLog
     /// Nil on a node that is no cluster's.
     let cluster: (any ClusterAdministration)?
     let snapshots: (any SnapshotAdministration)?
@@ -31,6 +33,7 @@ package struct AdminService: HTTPRequestHandler {
 
     /// - Parameters:
     ///   - readiness: asked at each `GET /health/ready`; it suspends, never blocks.
+    ///   - livenessFault: why a supervisor should restart the node; nil: it should not.
     ///   - cluster: nil on a node that is no cluster's.
     ///   - snapshots: nil where none can be written.
     ///   - access: nil where there are no users.
@@ -39,6 +42,7 @@ package struct AdminService: HTTPRequestHandler {
     ///   - logger: of the audit.
     package init(
         version: String, metrics: PrometheusMetricsFactory, readiness: @escaping @Sendable () async -> Readiness,
+        livenessFault: @escaping @Sendable () async -> String? = { nil },
         cluster: (any ClusterAdministration)? = nil, snapshots: (any SnapshotAdministration)? = nil,
         access: (any AccessAdministration)? = nil, changes: (any ChangeFeed)? = nil,
         buckets: (any BucketAdministration)? = nil, credentials: AdminCredentials = .none, logger: Logger
@@ -46,6 +50,8 @@ package struct AdminService: HTTPRequestHandler {
         self.version = version
         self.metrics = metrics
         self.readiness = readiness
+        self.livenessFault = livenessFault
+        failures = FailureLog(logger)
         self.cluster = cluster
         self.snapshots = snapshots
         self.access = access
@@ -70,13 +76,14 @@ package struct AdminService: HTTPRequestHandler {
         if let refusal = refusalOfHost(of: request) { return refusal }
         switch page {
         case .index: return reply(.ok, "text/plain; charset=utf-8", Array(index.utf8), request)
-        case .live: return reply(.ok, "application/json", AdminJSON.encode(["status": "live"]), request)
+        case .live: return await live(request)
         case .ready: return await ready(request)
         case .status:
             guard let cluster else { return error(AdminError.notInCluster, request) }
             var status = await cluster.clusterStatus()
             status.snapshotExport = snapshots?.export
             status.restore = snapshots?.restore
+            status.programVersion = version
             return reply(.ok, "application/json", AdminJSON.encode(status), request)
         case .version:
             return reply(
@@ -138,7 +145,7 @@ extension AdminService {
 
         GET /console       the console, unless it is off or has an address of its own
         GET /metrics       metrics for Prometheus
-        GET /health/live   200 while the process runs
+        GET /health/live   200 unless a fault has stopped the node and a restart may help
         GET /health/ready  200 while it serves S3, else 503
         GET /version       the version as JSON
         GET /metadata/status  the cluster as this node sees it, as JSON
@@ -147,6 +154,14 @@ extension AdminService {
         \(AdminRoute.all.map { "\($0.method) \($0.path)" }.joined(separator: "\n"))
 
         """
+    }
+
+    private func live(_ request: HTTPRequest) async -> HTTPResponse {
+        guard let reason = await livenessFault() else {
+            return reply(.ok, "application/json", AdminJSON.encode(["status": "live"]), request)
+        }
+        return reply(
+            .serviceUnavailable, "application/json", AdminJSON.encode(["status": "failed", "reason": reason]), request)
     }
 
     private func ready(_ request: HTTPRequest) async -> HTTPResponse {
@@ -160,6 +175,9 @@ extension AdminService {
     }
 
     package func error(_ error: AdminError, _ request: HTTPRequest) -> HTTPResponse {
+        failures.write(
+            "admin", status: Int(error.status.code), code: error.code, cause: error.cause ?? error.message,
+            request: ["path": "\(request.target.prefix { $0 != "?" && $0 != "#" }.prefix(128))"])
         var response = self.error(error.status, code: error.code, error.message, request)
         response.headers.add(contentsOf: error.headers)
         return response

@@ -149,6 +149,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var snapshotExport: SnapshotExportDocument?
     /// The restore that this node was asked for last.
     package var restore: RestoreDocument?
+    /// Of the program that answers, with its commit.
+    package var programVersion: String?
 
     package init(
         clusterId: String?, nodeId: UInt64, state: String, reason: String?, leaderId: UInt64?, term: UInt64,

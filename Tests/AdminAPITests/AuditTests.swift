@@ -38,7 +38,7 @@ struct AuditTests {
     func commands() async {
         let bench = Self.local
         for _ in 1...5 { #expect(await bench.ask(.POST, "/metadata/verify", body: "{}", token: nil).status != 415) }
-        #expect(bench.log.count("verify") == 5)
+        #expect(bench.log.lines.count { $0.hasPrefix("administration") && $0.contains("verify") } == 5)
         let remote = OperationBench()
         for _ in 1...5 { _ = await remote.ask(.GET, "/metadata/lag") }
         #expect(remote.log.count("by") == 5 && remote.log.count("left_out") == 0)

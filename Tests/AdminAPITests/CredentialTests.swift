@@ -14,7 +14,7 @@ struct CredentialTests {
         (.POST, "/metadata/nodes/3/replace", "{}"), (.PUT, "/metadata/nodes/3/address", "{}"),
         (.POST, "/metadata/leadership", "{}"), (.GET, "/metadata/snapshots", nil), (.POST, "/metadata/snapshots", "{}"),
         (.GET, "/metadata/restores", nil), (.POST, "/metadata/restores", "{}"), (.POST, "/buckets/rewind", "{}"),
-        (.POST, "/iam", "{}"),
+        (.POST, "/iam", "{}"), (.GET, "/metadata/verify", nil),
     ]
 
     @Test("No operation is carried out for nobody, and each try is in the log", arguments: operations)

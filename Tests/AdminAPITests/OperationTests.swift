@@ -92,7 +92,8 @@ struct OperationTests {
         #expect(answer.status == status)
         #expect(answer.code == code)
         #expect(answer.headers["Content-Type"] == ["application/json"])
-        #expect(bench.log.count(code) == 1)
+        // One line of the audit, and one with the cause if it is the server's fault.
+        #expect(bench.log.count(code) == (status >= 500 ? 2 : 1))
     }
 
     /// What is wrong, and a part of the sentence that says so.
@@ -158,7 +159,7 @@ struct OperationTests {
         arguments: [
             (HTTPMethod.GET, "/metadata/nodes", "POST"), (.POST, "/metadata/nodes/3", "DELETE"),
             (.PUT, "/metadata/leadership", "POST"),
-            (.POST, "/metadata/lag", "GET"), (.GET, "/metadata/verify", "POST"), (.HEAD, "/metadata/verify", "POST"),
+            (.POST, "/metadata/lag", "GET"), (.HEAD, "/metadata/verify", "POST, GET"),
         ])
     func methods(method: HTTPMethod, target: String, allowed: String) async {
         let answer = await OperationBench().ask(method, target, token: nil)

@@ -19,6 +19,7 @@ struct Status: AdminCommand {
             "Cluster \(Amount.orUnknown(status.clusterId)): leader \(status.leaderId.map { "node \($0)" } ?? "none"), term \(status.term), version \(status.version)",
             "Node \(status.nodeId) answers: \(status.state)\(status.reason.map { " (\($0))" } ?? ""), applied \(status.appliedIndex) of \(status.commitIndex) committed",
         ]
+        if let version = status.programVersion { lines[1] += ", runs \(version)" }
         if let operation = status.operation {
             let exchanged = operation.newNode.map { " by node \($0)" } ?? ""
             lines.append(
