@@ -237,6 +237,7 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
+        .plugin(name: "CommitStamp", capability: .buildTool(), exclude: ["stamp.sh"]),
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
@@ -484,8 +485,9 @@ let package = Package(
 
 var nioCore: Target.Dependency { .product(name: "NIOCore", package: "swift-nio") }
 
-// The standard library inside the programs: calls into it cost less, and they run where no toolchain is.
+// Both programs know their commit, and have the standard library inside: calls into it cost less, and they run where no toolchain is.
 for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains(target.name) {
+    target.plugins = ["CommitStamp"]
     target.linkerSettings = [
         .unsafeFlags([
             "-static-stdlib", "-lCoreFoundation", "-l_FoundationCShims", "-l_FoundationCollections", "-l_FoundationICU",

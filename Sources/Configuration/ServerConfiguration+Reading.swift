@@ -50,7 +50,14 @@ extension ServerConfiguration {
         s3.check(reader)
         reader.checkDifferent(s3.address, admin.address)
         var taken = [s3.address, admin.address]
-        for case let address? in [grpc.value.map { Located(value: $0, key: grpc.key, origin: grpc.origin) }, console.address] {
+        var grpcAddress = grpc.value
+        if !grpc.isGiven, let other = (taken + [console.address].compactMap { $0 }).first(where: { $0.value == grpc.value }) {
+            reader.report(
+                .warning, at: other.origin, key: other.key,
+                "is \(other.value), the default of grpc.address: there is no gRPC endpoint until that is set")
+            grpcAddress = nil
+        }
+        for case let address? in [grpcAddress.map { Located(value: $0, key: grpc.key, origin: grpc.origin) }, console.address] {
             for other in taken { reader.checkDifferent(other, address) }
             taken.append(address)
         }
@@ -63,7 +70,8 @@ extension ServerConfiguration {
         bootstrap.check(reader, accounts: [s3.root] + s3.users)
 
         self.init(
-            dataDirectory: directory, s3: s3.value, admin: admin.value, console: console.value, grpc: GRPC(address: grpc.value),
+            dataDirectory: directory, s3: s3.value, admin: admin.value, console: console.value,
+            grpc: GRPC(address: grpcAddress, isDefault: !grpc.isGiven),
             tls: validTLS, encryption: encryption, openID: openID.value, notifications: notifications.value, log: log,
             storage: storage, metadata: metadata.value,
             bootstrap: bootstrap.value)

@@ -113,6 +113,8 @@ extension ServerConfiguration {
     package struct GRPC: Sendable, Equatable {
         /// `nil`: there is none.
         package var address: NetworkAddress?
+        /// Nothing has named the address. If it is taken, the server runs without gRPC.
+        package var isDefault: Bool
     }
 
     package struct Encryption: Sendable, Equatable {

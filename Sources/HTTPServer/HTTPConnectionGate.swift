@@ -41,13 +41,14 @@ final class HTTPConnectionGate: Sendable {
             var isAdmitted = connectionCount < limits.connectionCountMaxPerAddress
             if isAdmitted, places.taken.count >= limits.connectionCountMax {
                 // Those that make way keep their places until they are closed: they must not become many.
-                let isCrowded = places.taken.count >= limits.connectionCountMax + Self.surplusCountMax(limits)
+                let isCrowded =
+                    places.taken.count >= limits.connectionCountMax + Self.surplusCountMax(limits.connectionCountMax)
                 evicted = isCrowded ? nil : Self.mostDispensable(&places, for: client)
                 evicted?.speak()
                 isAdmitted = evicted != nil
             }
             guard isAdmitted else {
-                guard places.refusedCount < Self.surplusCountMax(limits) else { return (nil, nil) }
+                guard places.refusedCount < Self.surplusCountMax(limits.connectionCountMax) else { return (nil, nil) }
                 places.refusedCount += 1
                 return (HTTPPlace(gate: self, channel: channel, client: client, isRefused: true), nil)
             }
@@ -63,7 +64,12 @@ final class HTTPConnectionGate: Sendable {
     }
 
     /// Beyond the limit, connections that get `503`, and as many that are being closed.
-    private static func surplusCountMax(_ limits: HTTPServerLimits) -> Int { max(limits.connectionCountMax / 8, 16) }
+    private static func surplusCountMax(_ connectionCountMax: Int) -> Int { max(connectionCountMax / 8, 16) }
+
+    /// All sockets that a gate with this limit may keep open.
+    static func socketCountMax(_ connectionCountMax: Int) -> Int {
+        connectionCountMax + 2 * surplusCountMax(connectionCountMax)
+    }
 
     fileprivate func leave(_ place: HTTPPlace) {
         places.withLock { places in

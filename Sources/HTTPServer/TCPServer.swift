@@ -127,10 +127,12 @@ package final class TCPServer<Part: ServerPart>: Sendable {
         ServerBootstrap(group: eventLoopGroup)
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelOption(.maxMessagesPerRead, value: 16)
-            .serverChannelInitializer { channel in
-                // Out of descriptors: accepting pauses for a second instead of failing.
+            .serverChannelOption(.maxMessagesPerRead, value: UInt(AcceptThrottle.batchCount))
+            .serverChannelInitializer { [gate] channel in
                 channel.eventLoop.makeCompletedFuture {
+                    let socketCountMax = HTTPConnectionGate.socketCountMax(gate.limits.connectionCountMax)
+                    try channel.pipeline.syncOperations.addHandler(AcceptThrottle(socketCountMax: socketCountMax))
+                    // Out of descriptors: accepting pauses for a second instead of failing.
                     try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
                 }
             }

@@ -7,6 +7,7 @@ import Synchronization
 package final class ObjectDataReader: Sendable {
     private let frame: BodyFrame
     private let file: any File
+    private let permit: DescriptorAllowance.Permit
     private let store: ObjectDataStore
     /// What the last read verified beyond what it was asked for, so that a reader in sequence verifies each block once.
     private let remainder = Mutex<Remainder?>(nil)
@@ -25,6 +26,9 @@ package final class ObjectDataReader: Sendable {
 
     /// - Parameter length: nil for what the file's trailer says. Blocks.
     init(_ id: BodyID, length: UInt64?, store: ObjectDataStore) throws(ObjectDataStoreError) {
+        do throws(FileSystemError) { permit = try DescriptorAllowance.bodies.take(for: store.layout.body(id)) } catch {
+            throw ObjectDataStoreError(error)
+        }
         file = try store.openBody(id, .read)
         if let length {
             frame = try BodyFrame(of: StoredBody(id: id, length: length), in: file)

@@ -22,6 +22,7 @@ package final class ObjectDataWriter: Sendable {
     private let path: String
     private let store: ObjectDataStore
     private let file: any File
+    private let permit: DescriptorAllowance.Permit
     private let state = Mutex(State())
 
     private struct State {
@@ -59,6 +60,7 @@ package final class ObjectDataWriter: Sendable {
         path = store.layout.temporary(name)
         self.store = store
         do throws(FileSystemError) {
+            permit = try DescriptorAllowance.bodies.take(for: path)
             file = try store.fileSystem.open(path, .createNew)
         } catch {
             throw ObjectDataStoreError(error)

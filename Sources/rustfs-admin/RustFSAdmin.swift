@@ -15,7 +15,7 @@ struct RustFSAdmin: AsyncParsableCommand {
 
             docs/operations/admin.md shows how each command is used.
             """,
-        version: Version.current,
+        version: Version.ofBuild,
         subcommands: [
             MetadataCommands.self, BucketCommands.self, UserCommands.self, GroupCommands.self, KeyCommands.self,
             PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,

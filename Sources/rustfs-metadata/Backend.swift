@@ -17,6 +17,8 @@ import Telemetry
 protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
     /// Whether a load balancer should send requests here.
     func readiness() async -> AdminService.Readiness
+    /// Nil while it takes writes, or only waits for others.
+    func fault() async -> EngineStop?
     /// What the administration interface asks; nil where there is no cluster.
     var administration: (any ClusterAdministration)? { get }
     /// Restores snapshots; nil where there is no cluster.
@@ -46,7 +48,7 @@ struct Backend<Engine: ServedEngine, Front: MetadataEngine>: Sendable {
         logger: Logger
     ) {
         self.engine = engine
-        exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.current)", logger: logger)
+        exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
         hashingThreads = NIOThreadPool(numberOfThreads: System.coreCount)
         hashingThreads.start()
         let accounts = [configuration.s3.root] + configuration.s3.users

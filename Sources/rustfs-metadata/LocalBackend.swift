@@ -11,6 +11,10 @@ extension LocalMetadataEngine: ServedEngine {
         return status.writeFailure.map { .notReady("writes have failed: \($0)") } ?? .ready
     }
 
+    func fault() async -> EngineStop? {
+        writeFailure.map { EngineStop(reason: $0, remedy: StopRemedy(failure: $0)) }
+    }
+
     var administration: (any ClusterAdministration)? { nil }
 
     var restoring: SnapshotRestorer? { nil }

@@ -13,6 +13,10 @@ extension ReplicatedMetadataEngine: ServedEngine {
         return status.obstacle.map { .notReady($0) } ?? .ready
     }
 
+    func fault() async -> EngineStop? {
+        await node.reasonOfStop().map { EngineStop(reason: "the replica has stopped: \($0)", remedy: StopRemedy($0)) }
+    }
+
     var administration: (any ClusterAdministration)? { self }
 
     var restoring: SnapshotRestorer? { restorer }

@@ -7,7 +7,7 @@ struct RustFSMetadata: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rustfs-metadata",
         abstract: "An S3-compatible object service with replicated metadata.",
-        version: Version.current,
+        version: Version.ofBuild,
         subcommands: [Serve.self, Snapshot.self, Restore.self],
         defaultSubcommand: Serve.self
     )

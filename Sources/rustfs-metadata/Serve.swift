@@ -52,6 +52,8 @@ struct Serve: AsyncParsableCommand {
             print("The configuration is valid.")
             return
         }
+        let restart = SelfRestart()
+        DescriptorLimit.raise()
         Allocator.configure()
         Crash.endsAtOnce()
         // The store's library makes files that every user may read.
@@ -62,10 +64,13 @@ struct Serve: AsyncParsableCommand {
         signal(SIGHUP, SIG_IGN)
         let trail = AuditTrail()
         let logger = bootstrapLogging(loaded.configuration.log, trail)
-        let metrics = bootstrapMetrics()
+        let metrics = bootstrapMetrics(restartCount: restart.count)
         report(loaded, to: logger)
         do {
-            try await Server(configuration: loaded.configuration, metrics: metrics, trail: trail, logger: logger).run()
+            try await Server(
+                configuration: loaded.configuration, metrics: metrics, trail: trail, logger: logger, restart: restart,
+                configurationFault: { [self] in faultOfReading(again: loaded.configuration) }
+            ).run()
         } catch {
             logger.critical("The server ends with an error", metadata: ["error": "\(error)"])
             StandardError.write("rustfs-metadata: \(error)")
@@ -74,22 +79,36 @@ struct Serve: AsyncParsableCommand {
     }
 
     private func load() throws -> LoadedConfiguration {
+        do throws(ConfigurationError) { return try read() } catch {
+            StandardError.write(error.description)
+            throw ExitCode.badConfiguration
+        }
+    }
+
+    /// Why a restart would not bring the same node back; nil: it would.
+    private func faultOfReading(again running: ServerConfiguration) -> String? {
+        // A pipe would be empty the second time, and the server would start with the defaults.
+        var file = stat()
+        if let config, unsafe stat(config, &file) != 0 || file.st_mode & S_IFMT != S_IFREG {
+            return "the configuration is no file that can be read again"
+        }
+        guard let next = try? read().configuration else { return "the configuration is no longer valid (see --check-config)" }
+        let isSameNode = next.dataDirectory == running.dataDirectory && next.metadata.local == running.metadata.local
+        return isSameNode ? nil : "the configuration now names other directories"
+    }
+
+    private func read() throws(ConfigurationError) -> LoadedConfiguration {
         let flags = [
             "--data": data, "--s3-address": s3Address, "--s3-domain": s3Domain.isEmpty ? nil : s3Domain.joined(separator: ","),
             "--admin-address": adminAddress, "--console-address": consoleAddress, "--grpc-address": grpcAddress,
             "--log-level": logLevel,
         ]
-        do throws(ConfigurationError) {
-            return try ServerConfiguration.load(
-                file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
-                check: { configuration, report in
-                    TLSFileCheck.run(configuration, report)
-                    BootstrapCheck.run(configuration, report)
-                })
-        } catch {
-            StandardError.write(error.description)
-            throw ExitCode.badConfiguration
-        }
+        return try ServerConfiguration.load(
+            file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
+            check: { configuration, report in
+                TLSFileCheck.run(configuration, report)
+                BootstrapCheck.run(configuration, report)
+            })
     }
 
     private func report(_ loaded: LoadedConfiguration, to logger: Logger) {
@@ -115,7 +134,7 @@ extension Serve {
         return Logger(label: "rustfs-metadata")
     }
 
-    private func bootstrapMetrics() -> PrometheusMetricsFactory {
+    private func bootstrapMetrics(restartCount: Int) -> PrometheusMetricsFactory {
         let metrics = PrometheusMetricsFactory()
         MetricsSystem.bootstrap(metrics)
         let process = ProcessMetrics()
@@ -123,8 +142,12 @@ extension Serve {
         metrics.registerCollector {
             [
                 MetricSample(
-                    name: "rustfs_metadata_build_info", help: "The version, as a label.",
-                    labels: [("version", Version.current)], value: 1)
+                    name: "rustfs_metadata_build_info", help: "The version and the commit, as a label.",
+                    labels: [("version", Version.ofBuild)], value: 1),
+                MetricSample(
+                    name: "rustfs_metadata_self_restarts_total",
+                    help: "How often the process has restarted itself after space or file descriptors had run out.",
+                    kind: .counter, value: Double(restartCount)),
             ]
         }
         return metrics

@@ -28,6 +28,9 @@ struct Server: Service {
     let metrics: PrometheusMetricsFactory
     let trail: AuditTrail
     let logger: Logger
+    let restart: SelfRestart
+    /// See `Recovery`.
+    let configurationFault: @Sendable () -> String?
 
     /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
     /// nothing that was acknowledged.
@@ -47,13 +50,23 @@ private struct Node: Service {
     private var configuration: ServerConfiguration { server.configuration }
     private var logger: Logger { server.logger }
     private let engineConfiguration: EngineConfiguration
+    private let connections: ConnectionLimits
+    private let recovery: Recovery
 
     init(server: Server) {
         self.server = server
         engineConfiguration = EngineConfiguration(server.configuration, logger: server.logger)
+        connections = ConnectionLimits(budgeting: server.configuration, server.logger)
+        recovery = Recovery(
+            server.restart, probe: ResourceProbe(engineConfiguration), configurationFault: server.configurationFault,
+            logger: server.logger)
     }
 
     func run() async throws {
+        try await recovery.supervise { try await runOnce() }
+    }
+
+    private func runOnce() async throws {
         let lock = try EngineOpening.lock(engineConfiguration)
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount)
         try await ending(with: { try? await loops.shutdownGracefully() }) {
@@ -133,9 +146,10 @@ private struct Node: Service {
         try await ending(with: {
             status.setServing(false)
             logger.info("Stopping: requests in flight are finished")
-            let impatience = Task { await endAtSecondSignal() }
+            let impatience = Task { if !recovery.isRestarting { await endAtSecondSignal() } }
             grpc?.health.stopServing()
-            let grace = Duration.seconds(configuration.s3.limits.shutdownTimeoutSeconds)
+            let configured = Duration.seconds(configuration.s3.limits.shutdownTimeoutSeconds)
+            let grace = recovery.isRestarting ? min(configured, Recovery.graceDuration) : configured
             async let grpcEnd: Void? = grpc?.server.stop(gracefully: grace)
             await s3.stop(gracefully: grace)
             _ = await grpcEnd
@@ -147,7 +161,7 @@ private struct Node: Service {
             let s3Addresses = try await start(s3, "S3")
             status.s3Port.store(s3Addresses.first?.port ?? 0, ordering: .relaxed)
             let consoleAddresses = if let console { try await start(console, "Console") } else { adminAddresses }
-            let grpcAddresses = if let grpc { try await start(grpc.server, "gRPC") } else { [SocketAddress]() }
+            let grpcAddresses = if let grpc { try await startGRPC(grpc.server) } else { [SocketAddress]() }
             let hangups = await UnixSignalsSequence(trapping: .sighup)
             let renewal = Task { await renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups) }
             let sampling = Task { await history.run() }
@@ -182,7 +196,7 @@ private struct Node: Service {
             }
             status.setServing(true)
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
-            try await gracefulShutdown()
+            await recovery.watch(backend.engine)
         }
     }
 
@@ -192,6 +206,16 @@ private struct Node: Service {
             return try await server.start()
         } catch {
             throw EndpointError(name: name, reason: "\(error)")
+        }
+    }
+
+    /// A default address that is taken does not keep the node from starting: its configuration may be older than this endpoint.
+    private func startGRPC(_ server: GRPCServer) async throws -> [SocketAddress] {
+        do {
+            return try await start(server, "gRPC")
+        } catch  where configuration.grpc.isDefault {
+            logger.warning("The server runs without gRPC", metadata: ["reason": "\(error)"])
+            return []
         }
     }
 
@@ -266,10 +290,11 @@ extension Node {
     ) throws -> (admin: HTTPServer, console: HTTPServer?) {
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
-                version: Version.current, metrics: server.metrics,
+                version: Version.ofBuild, metrics: server.metrics,
                 readiness: {
                     status.isServing ? await backend.engine.readiness() : .notReady("the server is starting or stopping")
-                }, cluster: backend.engine.administration,
+                }, livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
+                cluster: backend.engine.administration,
                 snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
                 changes: ChangeRequests(engine: backend.engine), buckets: RewindRequests(engine: backend.engine),
                 credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
@@ -289,9 +314,9 @@ extension Node {
 
     private func adminConfiguration(_ address: NetworkAddress) throws -> HTTPServerConfiguration {
         var http = HTTPServerConfiguration(host: address.host, port: address.port)
-        // Probes, Prometheus and a few people; a page is small.
-        http.limits.connectionCountMax = 256
+        http.limits.connectionCountMax = connections.admin
         http.limits.connectionCountMaxPerAddress = 64
+        // A page is small.
         http.limits.heldByteCountMax = 32 << 20
         http.tls = try configuration.admin.tls?.load()
         return http
@@ -304,7 +329,7 @@ extension Node {
         guard let address = configuration.grpc.address else { return nil }
         let limits = configuration.s3.limits
         var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: try configuration.tls?.load())
-        grpc.limits.connectionCountMax = limits.connectionCountMax
+        grpc.limits.connectionCountMax = connections.grpc
         grpc.limits.connectionCountMaxPerAddress = limits.connectionCountMaxPerAddress
         grpc.limits.heldByteCountMax = limits.bufferBytesMax
         // A transaction with all the bodies that it may have, and as much again of what is said of them.
@@ -326,7 +351,7 @@ extension Node {
         http.limits.requestLineByteCountMax = s3.limits.requestLineBytesMax
         http.limits.headersByteCountMax = s3.limits.headerBytesMax
         http.limits.headerCountMax = s3.limits.headerCountMax
-        http.limits.connectionCountMax = s3.limits.connectionCountMax
+        http.limits.connectionCountMax = connections.s3
         http.limits.connectionCountMaxPerAddress = s3.limits.connectionCountMaxPerAddress
         http.limits.heldByteCountMax = s3.limits.bufferBytesMax
         http.timeouts.head = .seconds(s3.limits.headTimeoutSeconds)

@@ -103,8 +103,8 @@ struct ErrorTests {
             "t.yaml:2: s3.address: is 127.0.0.1:9100, which is the address of admin.address too"
         ),
         (
-            "s3:\n  address: '127.0.0.1:9200'",
-            "t.yaml:2: s3.address: is 127.0.0.1:9200, which is the address of grpc.address too"
+            "s3:\n  address: '127.0.0.1:9200'\ngrpc:\n  address: '127.0.0.1:9200'",
+            "t.yaml:4: grpc.address: is 127.0.0.1:9200, which is the address of s3.address too"
         ),
         ("grpc:\n  address: of", "t.yaml:2: grpc.address: is 'of'; it must be host:port or off"),
         (

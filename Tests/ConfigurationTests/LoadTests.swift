@@ -38,6 +38,13 @@ struct LoadTests {
         #expect(configuration.metadata.local.mxPath == "./data/metadata/mx")
     }
 
+    @Test("An endpoint on gRPC's default address keeps it, with a warning", arguments: ["s3", "admin", "console"])
+    func defaultOfGRPCTaken(section: String) throws {
+        let loaded = try parse("\(section): {address: '127.0.0.1:9200'}")
+        #expect(loaded.configuration.grpc.address == nil)
+        #expect(loaded.remarks.contains { $0.severity == .warning && $0.message.contains("no gRPC endpoint") })
+    }
+
     @Test("gRPC is switched off, and on again, by the file, the environment and an option")
     func grpc() throws {
         let (variable, flag) = ("RUSTFS_GRPC_ADDRESS", "--grpc-address")

@@ -44,7 +44,7 @@ def image(scratch):
 
 
 def test_all_files_have_the_version_of_the_program(deb):
-    assert host(deb / "usr/bin/rustfs-metadata", "--version") == VERSION
+    assert host(deb / "usr/bin/rustfs-metadata", "--version").startswith(VERSION + "+")
     assert host("dpkg-deb", "--field", DEB, "Version") == VERSION.replace("-", "~")
     (name,) = json.loads(host("tar", "-xOf", IMAGE, "manifest.json"))[0]["RepoTags"]
     assert name.endswith(":" + VERSION)
@@ -92,8 +92,8 @@ def test_the_image_serves_read_only_and_not_as_root(image):
     machine, container, config = image
     inside, health = container(KEYS), config["Healthcheck"]["Test"][1:]
     assert inside("id", "-un") == "rustfs"
-    assert container({})(*config["Entrypoint"], "--version") == VERSION
-    assert inside(*config["Entrypoint"], "rustfs-admin", "--version") == VERSION
+    assert container({})(*config["Entrypoint"], "--version").startswith(VERSION + "+")
+    assert inside(*config["Entrypoint"], "rustfs-admin", "--version").startswith(VERSION + "+")
     assert inside.attempt(*health).returncode == 1
     with subprocess.Popen(inside.prefix + config["Entrypoint"], stdout=subprocess.PIPE, text=True) as server:
         try:

@@ -187,3 +187,8 @@ final class GroupWriter: Sendable {
         }
     }
 }
+
+extension LocalMetadataEngine {
+    /// Why no more writes are taken, if so. Cheaper than the whole status.
+    package var writeFailure: String? { writer.failure?.detail }
+}

@@ -1,0 +1,41 @@
+import NIOCore
+package import ReplicaCore
+
+/// What helps a replica, or a single node's writer, that has stopped.
+package enum StopRemedy: Sendable, Equatable {
+    /// Space or file descriptors ran out. Once there are some again, opening the stores anew is as safe as after a crash.
+    case reopening
+    /// The disk has failed, or something else that may or may not last. The node does not go on by itself: after a failed fsync it is
+    /// unknown what the disk holds. Whether to restart it is left to its supervisor.
+    case restart
+    /// A restart would end in the same state, or do harm.
+    case intervention
+
+    /// The C library's texts for ENOSPC, EDQUOT, EMFILE and ENFILE, and the Raft log's for a full disk.
+    private static let shortages = [
+        "No space left on device", "Disk quota exceeded", "Too many open files", "the disk is full",
+    ]
+
+    /// - Parameter failure: the description of an error of storage. RocksDB reports the system's errors only as text.
+    package init(failure: String) {
+        let isShortage = Self.shortages.contains { failure.contains($0) } && !failure.contains("Input/output error")
+        self = isShortage ? .reopening : .restart
+    }
+
+    package init(_ reason: StopReason) {
+        switch reason {
+        case .shutdown, .removed: self = .intervention
+        // Only a newer program can apply the entry.
+        case .applyFailed(let detail) where detail.contains("unknown to this build"): self = .intervention
+        case .logFailed(let detail), .applyFailed(let detail), .installFailed(let detail): self.init(failure: detail)
+        }
+    }
+}
+
+extension RaftNode {
+    /// Why the replica has stopped; nil while it runs.
+    package func reasonOfStop() async -> StopReason? {
+        if isClosed { return .shutdown }
+        do { return try await loop.submit { [self] in stopReason }.get() } catch { return .shutdown }
+    }
+}
