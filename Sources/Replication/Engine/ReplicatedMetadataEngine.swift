@@ -291,39 +291,3 @@ extension MetadataError {
         self.init(code, "\(failure)")
     }
 }
-
-extension MetadataOperation.Payload {
-    fileprivate var neededVersion: ClusterVersion {
-        switch self {
-        case .change(let change): change.neededVersion
-        case .batchOps: .first
-        case .transaction(let changes): max(.changeFeed, changes.map(\.neededVersion).max() ?? .first)
-        }
-    }
-}
-
-extension MetadataChange {
-    /// Members with older rules cannot apply it.
-    fileprivate var neededVersion: ClusterVersion {
-        switch self {
-        case .putObject(let request): if case .external = request.body { .changeFeed } else { .first }
-        case .setBucketDocument(let request): request.kind.neededVersion
-        case .createBucket(let request): request.documents.kinds.map(\.neededVersion).max() ?? .first
-        case .setObjectACL: .accessControlLists
-        case .changeAccess: .accessRecords
-        case .checkObject, .trimChanges, .setCursor: .changeFeed
-        case .renameObject: .renaming
-        default: .first
-        }
-    }
-}
-
-extension BucketDocumentKind {
-    fileprivate var neededVersion: ClusterVersion {
-        switch self {
-        case .policy, .cors, .publicAccessBlock: .bucketDocuments
-        case .accessControlList, .ownershipControls: .accessControlLists
-        case .notification: .changeFeed
-        }
-    }
-}
