@@ -32,9 +32,11 @@ struct Housekeeping: Sendable {
         }
     }
 
-    /// All members know newer rules: from the entry on, all apply by them.
+    /// All members know newer rules: from the entry on, all apply by them. Not while a change of members is unapplied: it may
+    /// add a node with an older build, which does not count here yet.
     private mutating func raiseVersion(_ local: inout LocalNode) {
-        guard isDue(raisedVersionAt, local), let known = least(local.settings.version, \.version, local), known > local.version
+        guard !local.core.hasUnappliedChange, isDue(raisedVersionAt, local), let known = local.commonVersion,
+            known > local.version
         else { return }
         raisedVersionAt = local.now
         propose(.raiseVersion(known), &local)

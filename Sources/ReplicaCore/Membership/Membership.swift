@@ -129,7 +129,8 @@ struct Membership: Sendable {
         guard local.applied >= operation.lastIndex else { return wait(operation, or: .unknown(.timedOut), local) }
         if known == nil, !status.isEmpty { return .finish(.refused(.notEmpty(id))) }
         if !status.isEmpty, status.applied < local.restore.settled { return .finish(.refused(.outdated(id))) }
-        if status.version < local.version { return .finish(.refused(.unsupportedVersion(id, status.version))) }
+        let neededVersion = max(local.version, local.commonVersion ?? .first)
+        if status.version < neededVersion { return .finish(.refused(.unsupportedVersion(id, status.version))) }
         if local.core.configuration.learners.hasSorted(id) { return .enter(.catchingUp) }
         let member = Member(NodeIdentity(id, peer.incarnation), address: newcomer.address)
         return propose([MembershipStep(.addLearner, id)], members: [member], operation, &local) { .adding($0) }
