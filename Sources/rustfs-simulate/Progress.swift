@@ -7,8 +7,8 @@ struct Progress {
     private let clock = ContinuousClock()
     private let start: ContinuousClock.Instant
     private var nextLine: ContinuousClock.Instant
-    private var seedCount: UInt64 = 0
-    private var total = SimulationStatistics()
+    private(set) var seedCount: UInt64 = 0
+    private(set) var total = SimulationStatistics()
     /// Of all runs' digests, in order.
     private var digest: UInt64 = 0
 
@@ -34,8 +34,12 @@ struct Progress {
             "\(seedCount) seeds without a violation, digest \(String(digest, radix: 16)): \(figures); committed \(total.committedCount), "
                 + "leaders \(total.leaderCount), faults \(total.faultCount), restarts \(total.restartCount), snapshots installed "
                 + "\(total.installCount), writes \(total.acknowledgedCount), unknown \(total.unknownCount), reads \(total.readCount), "
-                + "states compared \(total.comparisonCount), undecided histories \(total.undecidedCount)\(total.bodies)\(total.restores)"
+                + "states compared \(total.comparisonCount), undecided histories \(total.undecidedCount), turns with several events "
+                + "\(total.sharedTurnCount), messages held until a tick \(total.deferredCount)\(total.bodies)\(total.restores)"
+                + total.upgrades
         )
+        let counts = Invariant.allCases.map { "\($0.rawValue): \(total.evaluations[$0])" }
+        print("evaluations of each invariant: \(counts.joined(separator: ", "))")
     }
 
     private var figures: String {

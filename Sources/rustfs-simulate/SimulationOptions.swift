@@ -104,6 +104,12 @@ struct SimulationOptions: ParsableArguments {
             }
         }
         progress.end()
+        guard InvariantCounts.mustBeComplete(scenario: scenario, seedCount: progress.seedCount, eventCount: events) else {
+            return
+        }
+        let missing = progress.total.evaluations.neverEvaluated
+        for invariant in missing { print("NEVER EVALUATED invariant \(invariant.rawValue) (\(invariant.title))") }
+        if !missing.isEmpty { throw ExitCode.differs }
     }
 
     /// Of a run that failed: shrinks it if that was asked for, and ends the program.
@@ -135,7 +141,7 @@ struct SimulationOptions: ParsableArguments {
                 + "\(result.settings.nodeCount) committed \(statistics.committedCount) leaders \(statistics.leaderCount) faults "
                 + "\(statistics.faultCount) restarts \(statistics.restartCount) snapshots installed \(statistics.installCount) writes "
                 + "\(statistics.acknowledgedCount) refused \(statistics.refusedCount) unknown \(statistics.unknownCount) reads "
-                + "\(statistics.readCount)\(statistics.bodies)\(statistics.restores)")
+                + "\(statistics.readCount)\(statistics.bodies)\(statistics.restores)\(statistics.upgrades)")
         guard let violation = result.violation else { return }
         print("FAILED \(violation)")
         for line in result.lines { print(line) }

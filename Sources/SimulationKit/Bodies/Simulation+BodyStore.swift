@@ -14,7 +14,10 @@ extension Simulation {
     }
 
     func delete(_ ids: [BodyID], _ node: SimulatedNode) throws(InvariantViolation) {
-        for id in ids where node.bodies.removeValue(forKey: id) != nil { try checker?.bodies.deleted(id, on: node.number) }
+        for id in ids where node.bodies.removeValue(forKey: id) != nil {
+            if settings.hasRestores { tally.count(.restoredFilesStay) }
+            try checker?.bodies.deleted(id, on: node.number)
+        }
     }
 
     /// How long each is that the node's state names; nil for one that it does not name.

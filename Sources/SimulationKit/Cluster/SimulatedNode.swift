@@ -42,6 +42,8 @@ final class SimulatedNode {
     // The rest of the machine.
     var clock: NodeClock
     let usualClockRate: UInt64
+    /// The newest cluster version that the installed build knows.
+    var build = ClusterVersion.newest
     /// It does nothing before that time.
     var pausedUntil: UInt64 = 0
 
@@ -100,6 +102,13 @@ final class NodeProcess {
     var machine: ReplicatedStateMachine
 
     var pipeline: LogPipeline
+
+    // The event loop.
+    /// Events that wait for the next turn.
+    var inbox: [ReplicaEvent] = []
+    var deferred = DeferredMessages()
+    /// Proposals whose callers have not been told an outcome.
+    var callerCount = 0
 
     // The log's writer.
     /// What the log has not been given yet: it is full.

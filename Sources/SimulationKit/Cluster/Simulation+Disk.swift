@@ -31,6 +31,7 @@ extension Simulation {
             process.formerStore = nil
             process.bodies?.ledger.stateReplaced()
             try checker?.applied(process.machine.appliedIndex, digest: process.machine.digest, on: node.id)
+            try checkFeed(node, process)
         case .tell(let event):
             if case .founded(let genesis) = event, let checker {
                 checker.founded(node.id, process.log.contents.hardState, try checker.image(restartedAt: genesis.mark))

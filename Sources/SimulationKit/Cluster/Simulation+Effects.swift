@@ -4,18 +4,13 @@ import Raft
 import ReplicaCore
 
 extension Simulation {
-    /// Lets a node's replica take an event, checks what comes of it, and does what it asks for.
-    func feed(_ event: ReplicaEvent, to node: SimulatedNode) throws(InvariantViolation) {
-        guard let process = node.process else { return }
-        process.replica.handle(event, at: node.clockReading(at: now))
-        try perform(process.replica.takeEffects(), of: node, process)
-    }
-
+    /// Checks what a node's replica has decided in a turn, and does what it asks for.
     func perform(
         _ effects: [ReplicaEffect], of node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
         try observe(effects, of: node, process)
         for effect in effects {
+            if case .complete = effect { process.callerCount -= 1 }
             try perform(effect, node, process)
             // A stop in the middle takes the rest with it.
             guard node.process === process else { return }
@@ -27,8 +22,10 @@ extension Simulation {
     private func observe(
         _ effects: [ReplicaEffect], of node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
+        // What a core did in the turn in which its replica stopped is never handed out.
+        guard !effects.contains(where: { if case .stopped = $0 { true } else { false } }) else { return }
         let core = process.replica.local.core
-        let configurationCount = checker?.committed.configurations.count
+        let (configurationCount, version) = (checker?.committed.configurations.count, checker?.reference.version)
         for effect in effects {
             switch effect {
             case .log(.append(let append)), .log(.install(_, let append)):
@@ -41,7 +38,9 @@ extension Simulation {
         }
         try checker?.inspect(core, incarnation: node.incarnation.rawValue, settings: process.settings.raft)
         try checker?.sendingSnapshots(process.replica.snapshotTransferCount, on: node.id, process.settings.snapshots)
-        if checker?.committed.configurations.count != configurationCount { try checkBodiesExist("the members are others") }
+        let haveMembersChanged = checker?.committed.configurations.count != configurationCount
+        if haveMembersChanged { try checkBodiesExist("the members are others") }
+        if haveMembersChanged || checker?.reference.version != version { try checkBuilds() }
     }
 
     private func perform(
@@ -50,7 +49,7 @@ extension Simulation {
         switch effect {
         case .send(let envelope):
             try checkSending(envelope, node, process)
-            send(envelope, from: node)
+            sendOrDefer(envelope, node, process)
         case .log(let work):
             if case .install(_, let append) = work, let mark = append.snapshot { checker?.installing(mark, on: node.id) }
             process.pipeline.add(work)
@@ -147,6 +146,7 @@ extension Simulation {
         _ entries: [Entry], _ node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
         process.applyQueue.removeFirst(entries.count)
+        tally.count(.noInternalError)
         let report: ApplyReport
         do {
             let transaction = node.store.makeTransaction()
@@ -156,11 +156,18 @@ extension Simulation {
             throw InvariantViolation(.noInternalError, "node \(node.id) cannot apply \(entries[0].index): \(error)")
         }
         try checker?.applied(process.machine.appliedIndex, digest: process.machine.digest, on: node.id)
+        try checkFeed(node, process, from: entries[0].index)
         appliedBodies(report.effects, node, process)
         try releaseFiles(report.effects, node)
         // Before anything else is begun: an installation must not overtake them.
         scheduleApply(node, process)
         process.pipeline.applied(upTo: report.index)
         try feed(.applied(report), to: node)
+    }
+
+    /// - Parameter first: the entry from which on the node's change feed is compared; by default all of it is.
+    func checkFeed(_ node: SimulatedNode, _ process: NodeProcess, from first: LogIndex = .zero) throws(InvariantViolation) {
+        try checker?.reference.feed.compare(
+            node.store.makeSnapshot(), from: first, upTo: process.machine.appliedIndex, on: node.id)
     }
 }

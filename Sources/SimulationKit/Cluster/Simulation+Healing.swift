@@ -37,6 +37,7 @@ extension Simulation {
             try stop(node, losing: .kill, reason: "an operator starts it again")
             schedule(.restart(node.number), after: 5_000)
         }
+        try finishUpgrade()
         try converge()
         try checkCalm()
     }
@@ -53,7 +54,12 @@ extension Simulation {
             nextLook = now + 20_000
             markReplacedDisks()
             // A disk may turn out to be lost only now.
-            guard let obstacle = obstacle, hasHealthyQuorum else { return try checkChanges() }
+            guard hasHealthyQuorum else { return try checkChanges() }
+            guard let obstacle = obstacle else {
+                tally.count(.convergesWhenHealed)
+                if settings.hasBodies, checker?.bodies.named.isEmpty == false { tally.count(.bodiesAreAsReferenced) }
+                return try checkChanges()
+            }
             if now > nextOperatorTurn {
                 nextOperatorTurn = now + 500_000
                 try operatorTurn()
@@ -67,27 +73,20 @@ extension Simulation {
         }
     }
 
-    /// Compares what those who follow the change feed see, on all nodes that have applied the same, and looks at the pair of objects and at
-    /// the one that moves.
+    /// Compares the whole change feed of every node, and looks at the pair of objects and at the one that moves.
     private func checkChanges() throws(InvariantViolation) {
-        // Below that version there is no feed.
-        guard let reference = checker?.reference, reference.state.version >= .changeFeed else { return }
-        let index = reference.state.applied
-        let expected = try Self.changes(reference.snapshot, upTo: index)
+        guard let reference = checker?.reference else { return }
         for node in healthyMembers {
-            guard let process = node.process, process.machine.appliedIndex == index else { continue }
-            guard try Self.changes(node.store.makeSnapshot(), upTo: index) == expected else {
-                throw InvariantViolation(.equalChanges, "node \(node.number) has others at \(index)")
-            }
+            if let process = node.process { try checkFeed(node, process) }
         }
         let reader = MetadataReader(reference.snapshot, tier: .all)
         let problem: String?
-        do throws(MetadataReadError) { problem = try Self.tornTransaction(reader) } catch { problem = "\(error)" }
+        do throws(MetadataReadError) { problem = try tornTransaction(reader) } catch { problem = "\(error)" }
         if let problem { throw InvariantViolation(.transactionsAreWhole, problem) }
     }
 
     /// What shows that a transaction was made in part; nil: nothing does.
-    private static func tornTransaction(
+    private func tornTransaction(
         _ reader: MetadataReader<InMemorySnapshot>
     ) throws(MetadataReadError) -> String? {
         if let bucket = try reader.bucket(named: Workload.plainBucket) {
@@ -95,6 +94,7 @@ extension Simulation {
                 try reader.newest(of: Action.key(Workload.pair[0]), in: bucket)?.record.etag,
                 try reader.newest(of: Action.key(Workload.pair[1]), in: bucket)?.record.etag,
             ]
+            if pair != [nil, nil] { tally.count(.transactionsAreWhole) }
             if pair[0] != pair[1] { return "the objects of a pair are of different transactions" }
         }
         guard let bucket = try reader.bucket(named: Workload.versionedBucket) else { return nil }
@@ -104,22 +104,6 @@ extension Simulation {
         }
         guard !moving.isEmpty, moving.allSatisfy({ $0.contains(.isDeleteMarker) }) else { return nil }
         return "an object that is only renamed is gone"
-    }
-
-    private static func changes(
-        _ snapshot: InMemorySnapshot, upTo index: LogIndex
-    ) throws(InvariantViolation) -> [ListedChange] {
-        let reader = MetadataReader(snapshot, tier: .all)
-        var changes: [ListedChange] = []
-        do throws(MetadataReadError) {
-            var page = try reader.changes(ListChanges(after: nil), upTo: index.rawValue)
-            changes = page.changes
-            while !page.isLast {
-                page = try reader.changes(ListChanges(after: page.end, history: page.history), upTo: index.rawValue)
-                changes += page.changes
-            }
-        } catch { throw InvariantViolation(.equalChanges, "they cannot be read: \(error)") }
-        return changes
     }
 
     /// A disk may have been wiped between the moment when its node was looked at and the entry that added it: the member is the old one.
@@ -169,6 +153,7 @@ extension Simulation {
         }
         if hasWaitingCommands { return "a command of an operator has no outcome" }
         if let obstacle = restoreObstacle(leader) { return obstacle }
+        if let versionObstacle { return versionObstacle }
         guard core.commit == core.lastIndex else { return "node \(leader.number) has not committed all" }
         guard checker.committed.last == core.commit else {
             return "node \(leader.number) has not committed all that was committed"
@@ -238,6 +223,7 @@ extension Simulation {
         let term = leader.process?.replica.local.core.term
         let committedBefore = checker?.committed.last
         try run(for: Self.calmMicroseconds)
+        tally.count(.leaderStaysInOffice)
         guard let core = leader.process?.replica.local.core, core.role == .leader, core.term == term else {
             throw InvariantViolation(
                 .leaderStaysInOffice, "node \(leader.number) led term \(term ?? .zero) and lost it while \(circumstance)")
@@ -300,6 +286,7 @@ extension Simulation {
         // All others may wait for that disk to take their bodies; it notices when its log does not get on.
         if settings.hasBodies { burst(on: leader, count: 2) }
         try run(for: 4 * Self.calmMicroseconds)
+        tally.count(.stallsHarmNobody)
         if let core = leader.process?.replica.local.core, core.role == .leader, core.term == term {
             throw InvariantViolation(
                 .stallsHarmNobody, "node \(leader.number) still leads term \(core.term) with a disk that stands still"
@@ -331,7 +318,7 @@ extension Simulation {
     private func checkHistory() throws(InvariantViolation) {
         recordOpenRestores()
         switch workload.objects.check() {
-        case .linearizable: break
+        case .linearizable: if statistics.acknowledgedCount > Workload.setUpActionCount { tally.count(.linearizable) }
         case .violation(let object, let violation):
             throw InvariantViolation(.linearizable, "the history of \(object) has no order:\n\(violation)")
         case .unknown(let objects): statistics.undecidedCount += objects.count

@@ -75,7 +75,7 @@ extension Simulation {
     // MARK: Starting
 
     func start(_ node: SimulatedNode) throws(InvariantViolation) {
-        let settings = drawReplicaSettings()
+        let settings = drawReplicaSettings(for: node)
         statistics.restartCount += node.startCount > 0 ? 1 : 0
         node.startCount += 1
         // What the store says first, so that a log is never begun for a state that needs the old one.
@@ -183,8 +183,10 @@ extension Simulation {
             replica: replica, settings: settings, applyLimits: drawApplyLimits(), log: log, machine: machine)
         node.process = process
         startBodies(node, process)
+        try checkFeed(node, process)
         trace.note(.started("log to \(recovered.lastIndex), applied \(machine.appliedIndex)"), node: node.number, at: now)
         schedule(.tick(node.reference), after: UInt64(random.next(in: 1...Int(Self.tickMicroseconds))))
+        schedule(.work(node.reference, .replica(.freeSpace(1 << 40))), after: Self.tickMicroseconds)
         try perform(effects, of: node, process)
     }
 
@@ -229,7 +231,7 @@ extension Simulation {
             members: members)
         try beginHistory(genesis)
         for node in nodes {
-            var machine = try loadMachine(node, drawReplicaSettings())
+            var machine = try loadMachine(node, drawReplicaSettings(for: node))
             try write(genesis, node, &machine)
             node.cluster = genesis.cluster
             node.installedIndex = genesis.index
@@ -240,8 +242,8 @@ extension Simulation {
         self.genesis = genesis
         checker = InvariantChecker(
             nodes: nodes.map(\.id),
-            genesis: try ReferenceReplica(genesis: genesis),
-            promotionGapCountMax: Self.promotionGapCountMax)
+            genesis: try ReferenceReplica(genesis: genesis, tally: tally),
+            promotionGapCountMax: Self.promotionGapCountMax, tally: tally)
     }
 
     /// A node has made the genesis its state, durably: the first to do so says what it is.

@@ -4,7 +4,7 @@ import ReplicaCore
 
 /// How the nodes are set. Half of the runs have limits of a few entries; a node that starts again may have other settings.
 extension Simulation {
-    func drawReplicaSettings() -> ReplicaSettings {
+    func drawReplicaSettings(for node: SimulatedNode) -> ReplicaSettings {
         // Without that fault all nodes and all their starts have the settings of the run.
         var random = SeededRandom(seed: settings.seed ^ 0x0073_6574)
         if settings.faults.contains(.changedSettings) { random = self.random.fork() }
@@ -20,8 +20,7 @@ extension Simulation {
         settings.membership.catchUpMilliseconds = 3_000
         settings.membership.gapCountMax = Self.promotionGapCountMax
         settings.snapshots = drawSnapshotSettings(&random)
-        // Else a run without restores would begin with an entry that raises the rules.
-        settings.version = self.settings.hasRestores ? .restores : .first
+        settings.version = node.build
         if self.settings.hasTinyLimits {
             settings.proposalCountMax = random.next(in: 2...8)
             settings.proposalByteCountMax = 4_096

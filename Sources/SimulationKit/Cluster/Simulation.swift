@@ -8,7 +8,7 @@ import ReplicaCore
 ///
 /// The nodes run the product's own `Replica`, `RaftCore`, `SegmentedLog` and `ReplicatedStateMachine`; simulated are the disk under the
 /// log, the store, the network, the clocks and the clients. Every node's process is driven as the server drives it, effect by effect; an
-/// event is one message, tick, or completion of a disk or an applier.
+/// event is one message, tick, or completion of a disk or an applier, and a turn of its loop may handle several.
 ///
 ///     faults for `eventCount` events ─► everything is healed ─► converged? ─► calm: who leads stays ─► last checks
 package final class Simulation {
@@ -25,6 +25,7 @@ package final class Simulation {
     var workload: Workload
     var operators = OperatorState()
     var statistics = SimulationStatistics()
+    let tally = InvariantTally()
     /// What the snapshots that were ever taken contain, by what names them.
     var checkpoints: [SnapshotID: InMemoryStore.Checkpoint] = [:]
     var fingerprintCount: UInt64 = 0
@@ -42,6 +43,8 @@ package final class Simulation {
     /// Of all that concerns restores, likewise.
     var restoreRandom: SeededRandom
     var restores = SimulatedRestores()
+    var turnRandom: SeededRandom
+    var upgradeRandom: SeededRandom
     var faultCount = 0
     /// No more trouble: everything is being mended, or is.
     var isHealing = false
@@ -58,6 +61,8 @@ package final class Simulation {
         bodyRandom = SeededRandom(seed: settings.seed ^ 0x426f_6469_6573)
         bodyTimes = BodyTimes(&bodyRandom)
         restoreRandom = SeededRandom(seed: settings.seed ^ 0x5265_7374_6f72_6573)
+        turnRandom = SeededRandom(seed: settings.seed ^ 0x54_7572_6e73)
+        upgradeRandom = SeededRandom(seed: settings.seed ^ 0x5570_6772_6164_6573)
         workload = Workload(clientCount: settings.clientCount, settings: settings, random: random.fork())
     }
 
@@ -72,6 +77,7 @@ package final class Simulation {
         } catch { violation = error }
         statistics.virtualMicroseconds = now
         statistics.eventCount = trace.eventCount
+        statistics.evaluations = tally.counts
         return SimulationResult(
             settings: settings, digest: trace.digest, violation: violation, statistics: statistics,
             lines: violation == nil ? [] : report())
@@ -98,6 +104,7 @@ package final class Simulation {
         }
         if settings.hasBodies, settings.faults.contains(.damagedBodies) { scheduleDamage() }
         if settings.hasRestores { scheduleRestoreTurn() }
+        if settings.oldVersion != nil { scheduleUpgrade() }
     }
 
     @discardableResult
@@ -109,6 +116,7 @@ package final class Simulation {
             start: UInt64(random.next(in: 0...1_000_000_000)), rate: rate, wallOffset: Int64(random.next(in: -500...500)))
         let node = SimulatedNode(number: number, incarnation: random.next() | 1, clock: clock)
         if settings.hasBodies { node.bodyStartCount = bodyRandom.next() >> 24 }
+        node.build = drawBuild(isFounder: number <= settings.nodeCount)
         nodes.append(node)
         if nodes.count > settings.nodeCount { checker?.addNode() }
         return node
@@ -134,6 +142,10 @@ package final class Simulation {
         now = time
         switch event {
         case .tick(let reference): try tick(reference)
+        case .turn(let reference):
+            guard let node = process(reference, event), let process = node.process else { return true }
+            try takeTurn(node, process)
+            end(node)
         case .deliver(let delivery): try deliver(delivery)
         case .deliverBody(let delivery): deliver(delivery)
         case .work(let reference, let work):
@@ -166,6 +178,9 @@ package final class Simulation {
         case .restore(let turn):
             trace.beginEvent(11, node: 0, at: now)
             try perform(turn)
+        case .upgrade:
+            trace.beginEvent(12, node: 0, at: now)
+            try upgradeNext()
         }
         return true
     }

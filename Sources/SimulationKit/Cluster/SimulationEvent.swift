@@ -4,6 +4,8 @@ import ReplicaCore
 /// What happens in a run, in virtual time.
 enum SimulationEvent {
     case tick(ProcessReference)
+    /// A busy loop gets to the events that wait for it.
+    case turn(ProcessReference)
     case deliver(Delivery)
     case deliverBody(BodyDelivery)
     case work(ProcessReference, NodeWork)
@@ -14,6 +16,7 @@ enum SimulationEvent {
     case mend(Repair)
     case damageBody
     case restore(RestoreTurn)
+    case upgrade
 }
 
 /// A process of a node: what is meant for one finds no other.

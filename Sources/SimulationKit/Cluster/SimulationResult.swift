@@ -50,6 +50,13 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var restoredCount = 0
     package var refusedRestoreCount = 0
     package var replacementCount = 0
+    /// Turns in which a replica handled several events, and messages that waited until a tick.
+    package var sharedTurnCount = 0
+    package var deferredCount = 0
+    /// Nodes that got the newest build, and writes that were not proposed because the cluster version was too low for them.
+    package var upgradeCount = 0
+    package var tooNewCount = 0
+    package var evaluations = InvariantCounts()
 
     package init() {}
 
@@ -66,6 +73,11 @@ package struct SimulationStatistics: Hashable, Sendable {
         guard restoreCount > 0 else { return "" }
         return
             "; restores begun \(restoreCount), in effect \(restoredCount), refused \(refusedRestoreCount), states replaced \(replacementCount)"
+    }
+
+    /// Of a rolling upgrade, likewise.
+    package var upgrades: String {
+        upgradeCount > 0 ? "; nodes upgraded \(upgradeCount), writes too new for the cluster \(tooNewCount)" : ""
     }
 
     package mutating func add(_ other: SimulationStatistics) {
@@ -91,5 +103,10 @@ package struct SimulationStatistics: Hashable, Sendable {
         restoredCount += other.restoredCount
         refusedRestoreCount += other.refusedRestoreCount
         replacementCount += other.replacementCount
+        sharedTurnCount += other.sharedTurnCount
+        deferredCount += other.deferredCount
+        upgradeCount += other.upgradeCount
+        tooNewCount += other.tooNewCount
+        evaluations.add(other.evaluations)
     }
 }

@@ -19,6 +19,7 @@ struct Trace {
         case received(PeerEnvelope)
         case receivedBody(BodyDelivery)
         case work(NodeWork)
+        case turn(eventCount: Int)
         case started(String)
         case stopped(String)
         case softState(SoftState)
@@ -74,6 +75,7 @@ struct Trace {
         case .received(let envelope): "from \(envelope.from.node): \(text(envelope.message))"
         case .receivedBody(let delivery): "from \(delivery.from): \(text(delivery.message))"
         case .work(let work): text(work)
+        case .turn(let count): "handles the last \(count) events of its replica in one turn"
         case .started(let detail): "starts: \(detail)"
         case .stopped(let reason): "stops: \(reason)"
         case .softState(let softState):

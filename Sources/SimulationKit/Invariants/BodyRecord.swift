@@ -15,12 +15,16 @@ struct BodyRecord {
     private(set) var files: [BodyID: LogIndex] = [:]
     /// An operator has said that bodies may be lost.
     var isForced = false
+    private let tally: InvariantTally
+
+    init(tally: InvariantTally) { self.tally = tally }
 
     mutating func stored(_ id: BodyID, on node: Int) { holders[id, default: []].insert(node) }
 
     /// A node deletes a file of its own accord.
     mutating func deleted(_ id: BodyID, on node: Int) throws(InvariantViolation) {
         holders[id]?.remove(node)
+        if !named.isEmpty { tally.count(.referencedBodiesStay) }
         guard named[id] == nil else {
             throw InvariantViolation(.referencedBodiesStay, "node \(node) deletes body \(id), which the committed state names")
         }
@@ -40,12 +44,14 @@ struct BodyRecord {
         _ effects: ApplyEffects, at index: LogIndex, in configuration: Configuration
     ) throws(InvariantViolation) {
         for body in effects.referencedBodies {
+            if !released.isEmpty { tally.count(.abandonedBodiesStayUnreferenced) }
             guard !released.contains(body.id) else {
                 throw InvariantViolation(
                     .abandonedBodiesStayUnreferenced, "entry \(index) names body \(body.id), which was given up")
             }
             for half in [configuration.voters, configuration.outgoingVoters] where !half.isEmpty {
                 let count = count(of: body.id, among: half)
+                tally.count(.referencedByDurableQuorum)
                 guard count > half.count / 2 else {
                     throw InvariantViolation(
                         .referencedByDurableQuorum,
@@ -69,6 +75,7 @@ struct BodyRecord {
     ) throws(InvariantViolation) {
         for half in [configuration.voters, configuration.outgoingVoters] where !half.isEmpty {
             let count = count(of: file.id, among: half)
+            tally.count(.restoresArePrepared)
             guard count > half.count / 2 else {
                 throw InvariantViolation(
                     .restoresArePrepared,

@@ -12,6 +12,9 @@ struct ClientRecord {
     private var answered: Set<UInt64> = []
     /// Acknowledged strong writes: when, and up to which index that makes; both grow.
     private var acknowledged: [(time: UInt64, index: LogIndex)] = []
+    private let tally: InvariantTally
+
+    init(tally: InvariantTally) { self.tally = tally }
 
     /// The highest index of an acknowledged write.
     var acknowledgedIndex: LogIndex { acknowledged.last?.index ?? .zero }
@@ -63,6 +66,7 @@ extension InvariantChecker {
                 throw InvariantViolation(
                     .acknowledgedWritesStay, "operation \(number) is called committed at \(index), which nobody has committed")
             }
+            tally.count(.acknowledgedWritesStay)
             guard let effect = reference.effectOfOperation[number], effect.index == index, effect.outcome == outcome else {
                 throw InvariantViolation(
                     .acknowledgedWritesStay, "operation \(number) is called committed at \(index), where it had not this effect"
@@ -71,6 +75,7 @@ extension InvariantChecker {
             if level == .all { try checkOnEveryVoter(number, index) }
             clients.acknowledge(index, at: time)
         case .refused:
+            tally.count(.refusedNeverAppears)
             guard reference.effectOfOperation[number] == nil else {
                 throw InvariantViolation(.refusedNeverAppears, "operation \(number) is called refused, and took effect")
             }
@@ -138,9 +143,11 @@ extension InvariantChecker {
         guard state >= request.minimumIndex else { throw stale("and must contain \(request.minimumIndex)") }
         switch request.consistency {
         case .linearizable:
+            tally.count(.readsFreshEnough)
             guard state >= committedAtCall else { throw stale("and \(committedAtCall) was committed when it was called") }
         case .boundedStaleness:
             let needed = boundStart.map { clients.acknowledgedIndex(before: $0) } ?? .zero
+            tally.count(.readsFreshEnough)
             guard state >= needed else { throw stale("and \(needed) was acknowledged longer ago than its bound") }
         case .eventual: break
         }

@@ -7,8 +7,10 @@ struct CommittedLog {
     private var commitTerms: [Term] = []
     /// The configurations that have been in force, by the index of the change.
     private(set) var configurations: [(since: LogIndex, configuration: Configuration)]
+    private let tally: InvariantTally
 
-    init(genesis: SnapshotMark) {
+    init(genesis: SnapshotMark, tally: InvariantTally) {
+        self.tally = tally
         image = LogImage(base: genesis.index, baseDigest: LogImage.digest(ofGenesisAt: genesis.index, genesis.term))
         configurations = [(genesis.index, genesis.configuration)]
     }
@@ -35,6 +37,7 @@ struct CommittedLog {
         commitTerms.append(term)
         let current = configurations[configurations.count - 1].configuration
         guard entry.type == .configurationChange, let next = current.changed(by: entry) else { return }
+        tally.count(.configurationsOverlap)
         if let reason = Self.conflict(current, next) {
             throw InvariantViolation(
                 .configurationsOverlap, "the change at \(entry.index) leads from \(current.voters) to \(next.voters): \(reason)"

@@ -8,6 +8,7 @@ extension InvariantChecker {
         let view = view(node)
         guard let last = entries.last else { return }
         for entry in entries {
+            tally.count(.appliedInOrderOnce)
             guard entry.index == view.handedToApply.next else {
                 throw InvariantViolation(
                     .appliedInOrderOnce, "node \(node) applies \(entry.index) behind \(view.handedToApply)")
@@ -43,6 +44,7 @@ extension InvariantChecker {
         guard let expected = reference.digest(at: index) else {
             throw InvariantViolation(.equalStates, "node \(node) has applied \(index), which is not committed")
         }
+        tally.count(.equalStates)
         guard digest == expected else {
             throw InvariantViolation(.equalStates, "node \(node) has another state at \(index) than the log leads to")
         }
@@ -55,6 +57,7 @@ extension InvariantChecker {
 
     /// A node says what the digest of its state was at an entry that marks one.
     func telling(_ digest: StateDigest?, at index: LogIndex, by node: NodeID) throws(InvariantViolation) {
+        tally.count(.digestsAreComparable)
         if let digest { return try applied(index, digest: digest, on: node) }
         let view = view(node)
         guard index <= view.stateBase || view.applied - index >= Self.rememberedCountMin else {

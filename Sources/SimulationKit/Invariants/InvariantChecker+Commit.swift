@@ -7,19 +7,22 @@ extension InvariantChecker {
         guard core.commit > view.commit else { return }
         // Whatever is committed here must be what was committed elsewhere.
         let known = min(core.commit, committed.last)
+        if known > view.memory.base { tally.count(.committedNeverChanges) }
         if known > view.memory.base, view.memory.digest(at: known) != committed.digest(at: known) {
             throw InvariantViolation(
                 .committedNeverChanges,
                 "node \(core.id) commits another entry at \(known), or another prefix, than was committed")
         }
         guard core.commit > committed.last else { return }
-        try checkQuorum(core, view)
+        // A leader may commit, and hear of a later term before the turn is over.
+        let term = core.role == .leader ? core.term : view.term
+        try checkQuorum(core, view, term)
         for index in (committed.last.rawValue + 1)...core.commit.rawValue {
             guard let entry = view.memory.entry(at: LogIndex(index)) else {
                 throw InvariantViolation(.orderedPositions, "node \(core.id) commits \(index), which its log does not hold")
             }
             let (count, configuration) = (committed.configurations.count, reference.state.configuration)
-            try committed.commit(entry, in: core.term)
+            try committed.commit(entry, in: term)
             let (effects, replacement) = try reference.apply(entry, clients: clients)
             if !effects.isEmpty { try bodies.committed(effects, at: entry.index, in: configuration) }
             if let replacement { try bodies.restored(replacement.file, at: entry.index, in: configuration) }
@@ -30,24 +33,25 @@ extension InvariantChecker {
     }
 
     /// The first node to commit something must lead, and must be right to do so.
-    private func checkQuorum(_ core: RaftCore, _ view: NodeView) throws(InvariantViolation) {
+    private func checkQuorum(_ core: RaftCore, _ view: NodeView, _ term: Term) throws(InvariantViolation) {
         guard core.role == .leader || view.role == .leader else {
             throw InvariantViolation(
                 .committedByDurableQuorum, "node \(core.id), no leader, commits \(core.commit), which no leader has committed")
         }
         // Entries of earlier terms are committed by one of this term behind them; a change of members may keep that one waiting.
-        guard let held = view.memory.firstIndex(of: core.term, from: core.commit), let digest = view.memory.digest(at: held)
+        guard let held = view.memory.firstIndex(of: term, from: core.commit), let digest = view.memory.digest(at: held)
         else {
             throw InvariantViolation(
                 .committedByDurableQuorum,
-                "node \(core.id) commits \(core.commit) in term \(core.term), and there is no entry of that term from there on")
+                "node \(core.id) commits \(core.commit) in term \(term), and there is no entry of that term from there on")
         }
         for half in [core.configuration.voters, core.configuration.outgoingVoters] where !half.isEmpty {
             let holders = half.filter { holdsDurably($0, held, digest) }
+            tally.count(.committedByDurableQuorum)
             guard holders.count > half.count / 2 else {
                 throw InvariantViolation(
                     .committedByDurableQuorum,
-                    "node \(core.id) commits \(core.commit) in term \(core.term); of the voters \(half) only \(holders) have it on disk"
+                    "node \(core.id) commits \(core.commit) in term \(term); of the voters \(half) only \(holders) have it on disk"
                 )
             }
         }
@@ -66,6 +70,7 @@ extension InvariantChecker {
         let isInstalling = view.pending.contains {
             if case .append(let append) = $0 { append.snapshot != nil } else { false }
         }
+        tally.count(.orderedPositions)
         guard core.baseIndex <= max(snapshot, core.applied) || isInstalling, snapshot <= core.applied || isInstalling,
             core.applied <= core.commit, core.commit <= core.lastIndex
         else {

@@ -2,6 +2,7 @@ import Raft
 
 extension InvariantChecker {
     func checkTermAndVote(_ core: RaftCore, _ view: NodeView) throws(InvariantViolation) {
+        tally.count(.hardStateMonotonic)
         guard core.term >= view.term else {
             throw InvariantViolation(.hardStateMonotonic, "node \(core.id) fell from term \(view.term) to \(core.term)")
         }
@@ -17,6 +18,7 @@ extension InvariantChecker {
 
     mutating func checkRole(_ core: RaftCore, _ view: NodeView) throws(InvariantViolation) {
         guard core.role == .leader, view.role != .leader || view.term != core.term else { return }
+        tally.count(.oneLeaderPerTerm)
         if let other = leaders[core.term], other != core.id {
             throw InvariantViolation(.oneLeaderPerTerm, "node \(core.id) leads term \(core.term), and so does node \(other)")
         }
@@ -29,6 +31,7 @@ extension InvariantChecker {
             )
         }
         let last = committed.last(before: core.term)
+        if last > view.memory.base { tally.count(.leaderCompleteness) }
         if last > view.memory.base, view.memory.digest(at: last) != committed.digest(at: last) {
             throw InvariantViolation(
                 .leaderCompleteness,
@@ -41,12 +44,14 @@ extension InvariantChecker {
         from node: NodeID, incarnation: UInt64, to candidate: NodeID, term: Term
     ) throws(InvariantViolation) {
         let key = VoteKey(node: node, incarnation: incarnation, term: term)
+        tally.count(.oneVotePerTerm)
         if let other = votes[key], other != candidate {
             throw InvariantViolation(
                 .oneVotePerTerm, "node \(node) votes for \(candidate) in term \(term), and voted for \(other) before")
         }
         votes[key] = candidate
         let durable = view(node).durableHardState
+        tally.count(.promisesAfterSync)
         guard durable.term > term || (durable.term == term && durable.vote == candidate) else {
             throw InvariantViolation(
                 .promisesAfterSync,

@@ -26,6 +26,7 @@ extension InvariantChecker {
     }
 
     private func restart(_ view: NodeView, at mark: SnapshotMark) throws(InvariantViolation) {
+        tally.count(.snapshotsNeverGoBack)
         guard mark.index >= view.commit else {
             throw InvariantViolation(
                 .snapshotsNeverGoBack, "node \(view.id), at commit \(view.commit), installs a snapshot at \(mark.index)")
@@ -61,6 +62,7 @@ extension InvariantChecker {
         _ entries: [Entry], _ view: NodeView, _ role: Role, _ term: Term
     ) throws(InvariantViolation) {
         guard let first = entries.first else { return }
+        if role == .leader { tally.count(.leaderAppendOnly) }
         if first.index <= view.memory.last {
             guard role != .leader else {
                 throw InvariantViolation(
@@ -116,6 +118,7 @@ extension InvariantChecker {
         while knownDigests.count <= place { knownDigests.append([]) }
         let digest = view.memory.lastDigest
         if let known = knownDigests[place].first(where: { $0.term == entry.term }) {
+            tally.count(.logMatching)
             guard known.digest == digest else {
                 throw InvariantViolation(
                     .logMatching,
@@ -182,6 +185,7 @@ extension InvariantChecker {
 
     private func checkDurableImage(_ view: NodeView) throws(InvariantViolation) {
         let lastTerm = view.durable.entries.last?.term ?? .zero
+        tally.count(.durableImageConsistent)
         guard lastTerm <= view.durableHardState.term else {
             throw InvariantViolation(
                 .durableImageConsistent,

@@ -30,6 +30,7 @@ extension InvariantChecker {
                 "node \(node) answers in term \(term) while its disk says \(Self.text(view.durableHardState))")
         }
         guard response.rejection == nil else { return }
+        tally.count(.promisesAfterSync)
         guard view.durable.last >= response.index else {
             throw InvariantViolation(
                 .promisesAfterSync,
@@ -112,6 +113,7 @@ extension InvariantChecker {
             }
         }
         // A single proposal may pass the limit on an idle system.
+        tally.count(.limitsHold)
         guard core.uncommittedByteCount <= settings.uncommittedByteCountMax + Self.largestProposal(settings) else {
             throw InvariantViolation(
                 .limitsHold,

@@ -99,6 +99,7 @@ extension InvariantChecker {
                 }
             }
         }
+        tally.count(.damageIsNotTruncation)
         guard isFound else {
             throw InvariantViolation(
                 .damageIsNotTruncation,

@@ -6,9 +6,11 @@ import Raft
 ///
 /// It sees everything that goes in and out of the cores, the logs and the state machines; the driver calls it:
 ///
-///     recovered ─► started ─► (appending │ sending │ applying)… ─► inspect      after each event of a node
+///     recovered ─► started ─► (appending │ sending │ applying)… ─► inspect      after each turn of a node
 ///     writing ─► synchronized                                        when its disk has done something
 ///     applied                                                        when its state machine has
+///
+/// A check tells the tally of an invariant right where it compares, behind its early returns.
 ///
 /// An extension for each subject: elections, the log, commits, promises, applying, clients, limits.
 struct InvariantChecker {
@@ -26,8 +28,9 @@ struct InvariantChecker {
     let promotionGapCountMax: Int
 
     /// What clients were told and asked.
-    var clients = ClientRecord()
-    var bodies = BodyRecord()
+    var clients: ClientRecord
+    var bodies: BodyRecord
+    let tally: InvariantTally
 
     struct VoteKey: Hashable {
         var node: NodeID
@@ -35,11 +38,14 @@ struct InvariantChecker {
         var term: Term
     }
 
-    init(nodes: [NodeID], genesis: ReferenceReplica, promotionGapCountMax: Int) {
+    init(nodes: [NodeID], genesis: ReferenceReplica, promotionGapCountMax: Int, tally: InvariantTally) {
+        self.tally = tally
+        clients = ClientRecord(tally: tally)
+        bodies = BodyRecord(tally: tally)
         self.promotionGapCountMax = promotionGapCountMax
         views = nodes.map { NodeView($0) }
         reference = genesis
-        committed = CommittedLog(genesis: genesis.genesisMark)
+        committed = CommittedLog(genesis: genesis.genesisMark, tally: tally)
     }
 
     /// Nodes are numbered from 1 on.
@@ -47,7 +53,7 @@ struct InvariantChecker {
 
     mutating func addNode() { views.append(NodeView(NodeID(UInt64(views.count + 1)))) }
 
-    /// After each event of a node.
+    /// After each turn of a node.
     mutating func inspect(_ core: RaftCore, incarnation: UInt64, settings: RaftSettings) throws(InvariantViolation) {
         let view = view(core.id)
         try checkTermAndVote(core, view)

@@ -33,8 +33,13 @@ struct ReferenceReplica {
     /// Restores that took effect, and where.
     private(set) var restored: [RestoreID: LogIndex] = [:]
     var replacementCount: Int { restored.count }
+    private(set) var version = ClusterVersion.first
+    private(set) var feed: ReferenceFeed
+    private let tally: InvariantTally
 
-    init(genesis: Genesis) throws(InvariantViolation) {
+    init(genesis: Genesis, tally: InvariantTally) throws(InvariantViolation) {
+        self.tally = tally
+        feed = ReferenceFeed(genesis: genesis.index, tally: tally)
         self.genesis = genesis
         store = InMemoryStore(families: KeySchema.families)
         do {
@@ -63,6 +68,7 @@ struct ReferenceReplica {
     ) throws(InvariantViolation) -> (effects: ApplyEffects, replacement: StateReplacement?) {
         let report: ApplyReport
         let replacement: StateReplacement?
+        let before = try ReferenceFeed.tags(of: ReferenceFeed.objects(in: entry), in: snapshot)
         do {
             replacement = try machine.replacement(at: entry)
             if let replacement {
@@ -77,6 +83,8 @@ struct ReferenceReplica {
             throw violation
         } catch { throw InvariantViolation(.noInternalError, "the committed entry \(entry.index) cannot be applied: \(error)") }
         digests.append(machine.digest)
+        version = report.version ?? version
+        try feed.applied(entry.index, at: version, before: before, snapshot)
         for operation in report.operations {
             switch operation.result {
             case .applied(let outcome): try note(operation, outcome, entry, clients)
@@ -136,6 +144,7 @@ struct ReferenceReplica {
         _ operation: AppliedOperation, _ outcome: MetadataOutcome, _ entry: Entry, _ clients: ClientRecord
     ) throws(InvariantViolation) {
         let key = OperationKey(session: operation.session, sequenceNumber: operation.sequenceNumber)
+        tally.count(.oneEffectPerOperation)
         if let earlier = places[key] {
             throw InvariantViolation(
                 .oneEffectPerOperation,

@@ -47,6 +47,7 @@ extension Simulation {
         guard let checker, !checker.bodies.isForced, !node.isWiped,
             let members = checker.committed.configurations.last?.configuration.members, members.contains(node.id)
         else { return }
+        tally.count(.restoredFilesStay)
         guard !nodes.contains(where: { $0.condition == .serves && $0.bodies[replacement.file.id] != nil }) else { return }
         throw InvariantViolation(
             .restoredFilesStay,
@@ -88,6 +89,7 @@ extension Simulation {
         statistics.replacementCount += 1
         if crash == 1 { return try stopWhileReplacing(node) }
         try checker?.applied(machine.appliedIndex, digest: machine.digest, on: node.id)
+        try checkFeed(node, process)
         scheduleApply(node, process)
         process.pipeline.applied(upTo: report.index)
         try feed(.applied(report), to: node)

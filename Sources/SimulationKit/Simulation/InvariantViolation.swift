@@ -36,6 +36,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case digestsAreComparable = 33
     case transactionsAreWhole = 34
     case equalChanges = 35
+    case membersKnowVersion = 36
 
     package var title: String {
         switch self {
@@ -77,6 +78,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
             "states can be compared: a replica that has applied an entry that marks a digest knows the digest there"
         case .transactionsAreWhole: "a transaction takes effect as a whole or not at all"
         case .equalChanges: "the change feeds of all replicas are equal, and have no gaps"
+        case .membersKnowVersion: "the build of every member knows the cluster version"
         }
     }
 }

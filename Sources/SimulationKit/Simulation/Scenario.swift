@@ -13,11 +13,13 @@ package struct Scenario: Sendable {
     package var bodyPercent = 0
     /// In so many percent of those without large bodies operators restore snapshot files.
     package var restorePercent = 0
+    /// In so many percent of the seeds the nodes begin with an older build, and are upgraded one by one.
+    package var upgradePercent = 0
 
     package static let all: [Scenario] = [
         Scenario(
             name: "default", summary: "anything, a different mix for each seed", faults: .everything, bodyPercent: 25,
-            restorePercent: 25),
+            restorePercent: 25, upgradePercent: 20),
         Scenario(name: "no-faults", summary: "a healthy cluster", faults: [], usesAll: true),
         Scenario(
             name: "network", summary: "messages are lost, repeated, late and out of order",
@@ -88,13 +90,17 @@ package struct Scenario: Sendable {
                 .diskStalls, .forcedSnapshots, .membership, .transfers, .lateness, .changedSettings,
             ],
             nodeCounts: 3...5, restorePercent: 100),
+        Scenario(
+            name: "upgrades", summary: "nodes get the newest build one by one while members and leaders change",
+            faults: [.membership, .transfers, .kills, .partitions, .diskStalls, .forcedSnapshots, .lateness], usesAll: true,
+            nodeCounts: 1...5, bodyPercent: 25, restorePercent: 25, upgradePercent: 100),
     ]
 
     package static let standard = all[0]
 
     package init(
         name: String, summary: String, faults: FaultClasses, usesAll: Bool = false, beginsEmpty: Bool = false,
-        nodeCounts: ClosedRange<Int> = 1...7, bodyPercent: Int = 0, restorePercent: Int = 0
+        nodeCounts: ClosedRange<Int> = 1...7, bodyPercent: Int = 0, restorePercent: Int = 0, upgradePercent: Int = 0
     ) {
         self.name = name
         self.summary = summary
@@ -104,6 +110,7 @@ package struct Scenario: Sendable {
         self.nodeCounts = nodeCounts
         self.bodyPercent = bodyPercent
         self.restorePercent = restorePercent
+        self.upgradePercent = upgradePercent
     }
 
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }

@@ -1,6 +1,9 @@
+import ReplicaCore
+
 /// All that decides a run: the same settings give the same run, event by event.
 package struct SimulationSettings: Hashable, Sendable {
     package static let eventCountStandard = 20_000
+    private static let oldVersions = Int(ClusterVersion.first.rawValue)...Int(ClusterVersion.newest.rawValue) - 1
 
     package var seed: UInt64
     package var scenario: String
@@ -19,6 +22,10 @@ package struct SimulationSettings: Hashable, Sendable {
     package var beginsEmpty: Bool
     /// Clients put large bodies, too.
     package var hasBodies: Bool
+    /// A node's loop is busy now and then, and handles several events in its next turn.
+    package var hasSharedTurns: Bool
+    /// The cluster version of the build that the nodes have before a rolling upgrade; nil: they have the newest from the start.
+    package var oldVersion: UInt32?
 
     /// What a seed draws in a scenario.
     package init(seed: UInt64, scenario: Scenario = .standard, eventCount: Int = eventCountStandard) {
@@ -40,7 +47,14 @@ package struct SimulationSettings: Hashable, Sendable {
         // Drawn apart: without bodies a seed is the run that it was before there were any.
         var bodies = SeededRandom(seed: seed ^ 0x626f_6479)
         hasBodies = bodies.chance(scenario.bodyPercent, in: 100)
-        // Likewise.
+        var others = SeededRandom(seed: seed ^ 0x7570_6772_6164_6573)
+        hasSharedTurns = others.chance(3, in: 4)
+        if others.chance(scenario.upgradePercent, in: 100) {
+            // Most upgrades come from the version before.
+            let versions = Self.oldVersions
+            oldVersion = UInt32(others.chance(1, in: 3) ? versions.upperBound : others.next(in: versions))
+        }
+        // Drawn apart, too.
         var restores = SeededRandom(seed: seed ^ 0x7265_7374_6f72_6573)
         if !hasBodies, restores.chance(scenario.restorePercent, in: 100) { self.faults.insert(.restores) }
     }
@@ -74,6 +88,8 @@ extension SimulationSettings {
         lines.append("tiny-limits \(hasTinyLimits)")
         lines.append("begins-empty \(beginsEmpty)")
         lines.append("bodies \(hasBodies)")
+        lines.append("shared-turns \(hasSharedTurns)")
+        if let oldVersion { lines.append("upgrade-from \(oldVersion)") }
         return lines.joined(separator: "\n") + "\n"
     }
 
@@ -96,6 +112,8 @@ extension SimulationSettings {
                 settings = SimulationSettings(seed: seed)
                 // Files of earlier builds do not speak of them.
                 settings?.hasBodies = false
+                settings?.hasSharedTurns = false
+                settings?.oldVersion = nil
                 continue
             }
             if let reason = settings?.take(String(name), words.map(String.init)) {
@@ -146,6 +164,12 @@ extension SimulationSettings {
         case "bodies":
             guard let value = isTrue() else { return "true or false" }
             hasBodies = value
+        case "shared-turns":
+            guard let value = isTrue() else { return "true or false" }
+            hasSharedTurns = value
+        case "upgrade-from":
+            guard let version = number(Self.oldVersions) else { return "a cluster version below the newest" }
+            oldVersion = UInt32(version)
         default: return "no such setting: \(name)"
         }
         return nil

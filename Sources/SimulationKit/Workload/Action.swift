@@ -33,6 +33,8 @@ enum Action {
     case rename
     /// The change feed forgets some of the past.
     case trimChanges
+    /// A change that no history follows, and the errors that it may be answered with.
+    case side(MetadataChange, refusals: [MetadataError.Code] = [])
     /// What a node does by itself: nothing has named these bodies for long.
     case abandon([BodyID])
     case createBucket(String)
@@ -42,7 +44,7 @@ enum Action {
         switch self {
         case .get, .list: true
         case .put, .delete, .deleteAll, .beginUpload, .putPart, .complete, .putLarge, .putEventually, .putPair,
-            .putMoving, .rename, .trimChanges, .abandon, .createBucket,
+            .putMoving, .rename, .trimChanges, .side, .abandon, .createBucket,
             .enableVersioning:
             false
         }
@@ -53,7 +55,7 @@ enum Action {
         switch self {
         case .put, .putPart, .putMoving: true
         case .delete, .get, .list, .deleteAll, .beginUpload, .complete, .putLarge, .putEventually, .putPair,
-            .rename, .trimChanges, .abandon, .createBucket,
+            .rename, .trimChanges, .side, .abandon, .createBucket,
             .enableVersioning:
             false
         }
@@ -117,6 +119,7 @@ enum Action {
                         destination: Self.key(Workload.moving[Int((number + 1) % 2)]), owner: Workload.owner)))
         // There are no more entries than calls.
         case .trimChanges: .change(.trimChanges(CommitPosition(index: number / 4, offset: 0)))
+        case .side(let change, _): .change(change)
         case .abandon(let ids): .change(.abandonBodies(ids))
         case .createBucket(let name): .change(.createBucket(CreateBucket(name: name, owner: Workload.owner, location: "")))
         case .enableVersioning(let name):

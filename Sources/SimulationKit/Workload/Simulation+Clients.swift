@@ -13,7 +13,9 @@ extension Simulation {
         guard let node = drawNode(), let action = workload.nextAction(of: client) else {
             return scheduleTurn(client, 20_000)
         }
-        if action.isRead {
+        if workload.isSetUp, workload.random.chance(1, in: 16) {
+            write(drawSideChange(on: node), client, node)
+        } else if action.isRead {
             read(action, client, node)
         } else if settings.hasBodies, action.putsBody, bodyRandom.chance(1, in: 2) {
             if !beginUpload(action, of: client, node) { scheduleTurn(client, 20_000) }
@@ -61,12 +63,19 @@ extension Simulation {
         guard let payload = action.payload(number: number, body: held?.body) else {
             preconditionFailure("a read is no operation")
         }
+        // As the engine does: what some member's build could not apply is not proposed.
+        let version = node.process?.replica.local.version ?? .first
+        guard version >= payload.neededVersion else {
+            statistics.tooNewCount += 1
+            return clientIsFree(client)
+        }
         var action = action
         if case .put(let object, _, let condition) = action { action = .put(object, value: number, condition: condition) }
         var level = workload.drawLevel()
         if case .putEventually = action, workload.random.chance(1, in: 2) { level = .eventual }
         var operation = MetadataOperation(opID: number, timestamp: node.clock.wallMilliseconds(at: now), payload: payload)
         operation.bodyHolders = held?.holders ?? []
+        if version >= .changeFeed, number % 3 == 0 { operation.cause = ChangeCause(actor: "client \(client)") }
         let token = begin(
             Workload.Call(
                 client: client, node: node.reference, action: action, invoked: now,
@@ -199,8 +208,9 @@ extension Simulation {
             }
             addDeleteAll(bucket, keys, call, isKnown: true)
         case (.putLarge, .change(.success)), (.putEventually, .change(.success)), (.putMoving, .change(.success)),
-            (.rename, .change(.success)), (.trimChanges, .change):
+            (.rename, .change(.success)), (.trimChanges, .change), (.side, .change(.success)):
             break
+        case (.side(_, let refusals), .change(.failure(let error))) where refusals.contains(error.code): break
         // It has the other key, or none yet.
         case (.rename, .change(.failure(let error))) where error.code == .noSuchKey: break
         case (.putPair, .batch(let results)):
@@ -228,7 +238,8 @@ extension Simulation {
             workload.uploads[call.client] = nil
             if let part = upload.part { add(.put(Action.value(ofUploadWith: part)), upload.object, call, nil) }
         case .putPart, .beginUpload: workload.uploads[call.client] = nil
-        case .get, .list, .putLarge, .putEventually, .putPair, .putMoving, .rename, .trimChanges, .abandon, .createBucket,
+        case .get, .list, .putLarge, .putEventually, .putPair, .putMoving, .rename, .trimChanges, .side, .abandon,
+            .createBucket,
             .enableVersioning:
             break
         }

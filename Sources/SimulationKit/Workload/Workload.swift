@@ -81,7 +81,7 @@ struct Workload {
         if let upload = uploads[client], random.chance(1, in: 2) { return nextAction(of: upload) }
         let object = drawObject()
         switch random.next(below: 32) {
-        case 0..<10: return .put(object, value: 0, condition: .none)
+        case 0..<8: return .put(object, value: 0, condition: .none)
         case 10..<13: return .put(object, value: 0, condition: .absent)
         case 13..<16: return .put(object, value: 0, condition: .matches(drawExpected()))
         case 16..<18: return .delete(object, condition: .none)

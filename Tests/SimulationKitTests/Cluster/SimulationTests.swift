@@ -66,6 +66,38 @@ struct SimulationTests {
         #expect(total.uploadCount > 50 && total.lostUploadCount > 0 && total.fetchCount > 10 && total.abandonCount > 0)
     }
 
+    @Test("A run without an upgrade works at the newest cluster version, and drives its nodes as the server does")
+    func newestVersion() throws {
+        var settings = try Self.settings(1, "no-faults")
+        (settings.nodeCount, settings.clientCount, settings.hasSharedTurns) = (3, 4, true)
+        let result = Simulation(settings).run()
+        #expect(result.violation == nil, "\(result.violation.map { "\($0)" } ?? "")")
+        let statistics = result.statistics
+        #expect(statistics.evaluations[.equalChanges] > 100 && statistics.upgradeCount == 0)
+        #expect(statistics.sharedTurnCount > 100 && statistics.deferredCount > 0)
+        // It has neither bodies nor restores, so their checks had nothing to compare.
+        let missing = Set(statistics.evaluations.neverEvaluated)
+        #expect(missing.isSuperset(of: [.referencedByDurableQuorum, .bodiesAreAsReferenced, .restoresArePrepared]))
+    }
+
+    @Test("In a rolling upgrade from the first version new kinds of writes are refused until all nodes have the newest build")
+    func upgrade() throws {
+        var settings = try Self.settings(1, "no-faults")
+        (settings.nodeCount, settings.clientCount, settings.oldVersion) = (3, 8, 1)
+        let result = Simulation(settings).run()
+        #expect(result.violation == nil, "\(result.violation.map { "\($0)" } ?? "")")
+        let statistics = result.statistics
+        #expect(statistics.upgradeCount == 3 && statistics.tooNewCount > 0)
+        #expect(statistics.evaluations[.membersKnowVersion] > 0 && statistics.evaluations[.equalChanges] > 0)
+    }
+
+    @Test("Most default seeds have the newest build from the start, and most have turns with several events")
+    func upgradeShare() {
+        let drawn = (1...100 as ClosedRange<UInt64>).map { SimulationSettings(seed: $0) }
+        #expect((10...30).contains(drawn.count { $0.oldVersion != nil }))
+        #expect((60...90).contains(drawn.count { $0.hasSharedTurns }))
+    }
+
     @Test("The report of a run says what happened last on each node")
     func report() throws {
         let settings = try Self.settings(1, "no-faults")

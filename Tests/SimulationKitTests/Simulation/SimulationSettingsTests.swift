@@ -31,6 +31,7 @@ struct SimulationSettingsTests {
             ("rustfs-simulate replay 1\nseed 3\nscenario nowhere", "line 3: no such scenario"),
             ("rustfs-simulate replay 1\nseed 3\ncolour red", "line 3: no such setting: colour"),
             ("rustfs-simulate replay 1\nseed 3\ntiny-limits perhaps", "line 3: true or false"),
+            ("rustfs-simulate replay 1\nseed 3\nupgrade-from 0", "line 3: a cluster version below the newest"),
         ])
     func mistakes(text: String, reason: String) {
         #expect {

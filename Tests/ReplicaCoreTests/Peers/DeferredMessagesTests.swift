@@ -1,6 +1,5 @@
 import Raft
 import ReplicaCore
-import Replication
 import Testing
 
 @Suite("Deferred messages") struct DeferredMessagesTests {

@@ -1,5 +1,4 @@
 package import Raft
-package import ReplicaCore
 
 /// Messages that are in no hurry. Each waits for the next message to its peer, which mostly takes its place, or for a tick.
 ///
