@@ -138,6 +138,8 @@ class Bodies:
             late = (cluster.leader() + 1) % cluster.count
             cluster.end(late)
             shutil.rmtree(self.directory / str(late) / "metadata" / "mx")
+            (self.directory / str(late) / "metadata" / "mx").mkdir()
+            (self.directory / str(late) / "metadata" / "mx" / "ACCEPT").touch()
             cluster.begin(late)
             cluster.wait_ready(late)
             with OpenLoad(cluster, everyone, rate, seconds, "repair-") as repair:

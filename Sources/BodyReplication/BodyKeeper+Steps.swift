@@ -112,11 +112,14 @@ extension BodyKeeper {
     }
 
     private func listOrphans() async throws -> BodyStepResult {
+        let replacementCount = ledger.replacementCount
         let isRestoring = try await reading { try RestoreState(of: $0.snapshot).preparation != nil }
         var orphans: [BodyID] = []
+        var bodyCount = 0
         for directory in try await store.directories() {
             try Task.checkCancellation()
             let ids = try await store.bodies(in: directory)
+            bodyCount += ids.count
             orphans += zip(ids, try await lengths(of: ids)).filter { $0.1 == nil }.map(\.0)
         }
         let missingCount = ledger.withState { $0.missing.count }
@@ -125,7 +128,19 @@ extension BodyKeeper {
                 "bodies were compared with the state",
                 metadata: ["missing": "\(missingCount)", "orphaned": "\(orphans.count)"])
         }
-        return .orphans(orphans, isRestoring: isRestoring)
+        // A replacement does not explain what was held back before it.
+        let wasHeld = try await store.isHolding()
+        let unexplainedCount = orphanHistory.withLock { [orphans] known in
+            let wasReplaced = known.replacementCount != ledger.replacementCount
+            known.replacementCount = replacementCount
+            return known.history.found(orphans, isExpected: (wasReplaced || isRestoring) && !wasHeld)
+        }
+        let isAllowed = try await store.mayDelete(orphanCount: unexplainedCount, of: bodyCount)
+        if isAllowed, !OrphanLimit.isPlausible(orphanCount: unexplainedCount, bodyCount: bodyCount) {
+            orphanHistory.withLock { $0.history.explainAll() }
+        }
+        // Orphans that are held back are kept as they are during a restore: their grace time runs, and none is abandoned.
+        return .orphans(orphans, isRestoring: isRestoring || !isAllowed)
     }
 
     /// Reads the newest view where that may block. - Throws: what the store throws; `CancellationError` when the node is stopping.

@@ -6,6 +6,7 @@ import Synchronization
 /// The ledger of a running node. Any thread may tell it something; its keeper acts upon it.
 package final class BodyLedger: Sendable {
     private let state: Mutex<BodyLedgerState>
+    private let replacements = Atomic<Int>(0)
     private let wake: AsyncStream<Void>.Continuation
     /// An element when there may be something to do. For one consumer.
     let wakeUps: AsyncStream<Void>
@@ -54,7 +55,11 @@ package final class BodyLedger: Sendable {
         if !referenced.isEmpty { wakeUp() }
     }
 
+    /// How often the state was replaced since the start.
+    var replacementCount: Int { replacements.load(ordering: .sequentiallyConsistent) }
+
     package func stateReplaced() {
+        replacements.add(1, ordering: .sequentiallyConsistent)
         withState { $0.stateReplaced() }
         wakeUp()
     }

@@ -5,11 +5,13 @@ import Glibc
 /// An advisory lock on `<directory>/LOCK`, which the system releases with its holder, however that dies: the file stays and is
 /// no obstacle. Its content, the holder's process id, is for the message only.
 package final class DataDirectoryLock: Sendable {
+    package static let fileName = "LOCK"
+
     private let file: any File
 
     /// - Parameter directory: exists.
     package init(directory: String, fileSystem: any FileSystem) throws(DataDirectoryLockError) {
-        let path = directory + "/LOCK"
+        let path = directory + "/" + Self.fileName
         do {
             file = try fileSystem.open(path, .createIfMissing)
             try file.lock()

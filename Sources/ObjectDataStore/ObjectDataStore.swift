@@ -15,6 +15,7 @@ package final class ObjectDataStore: Sendable {
     let logger: Logger
     /// The origin of every body that this start of the store writes.
     package let origin: UInt64
+    let heldOrphans = Atomic<Int>(0)
 
     private let threads: NIOThreadPool
     private let nextSequence = Atomic<UInt64>(0)

@@ -3,16 +3,21 @@ import StoredBodies
 /// Where a store's files are.
 ///
 ///     <root>/START                  how often the store was opened
+///     <root>/HELD, <root>/SWEEP     orphans are not deleted; the operator allows it
 ///     <root>/tmp/<32>.<32 digits>   a body being written, and by whom
 ///     <root>/ab/cd/<32 digits>      a body
 struct StoreLayout: Sendable {
     let root: String
 
-    var start: String { root + "/START" }
+    static let startName = "START"
+
+    var start: String { root + "/" + Self.startName }
+    var hold: String { root + "/HELD" }
+    var permission: String { root + "/SWEEP" }
     var temporaryDirectory: String { root + "/tmp" }
 
-    /// What else lies in the root; the last one for an instant, or after a crash.
-    static let rootNames: Set<String> = ["START", "tmp", "START.new"]
+    /// What else lies in the root, with the files by which the node knows its directories (docs/formats/identity.md).
+    static let rootNames: Set<String> = ["START", "tmp", "START.new", "HELD", "SWEEP", "MARK", "MARK.new", "ACCEPT"]
 
     func temporary(_ name: TemporaryName) -> String { "\(temporaryDirectory)/\(name)" }
     func body(_ id: BodyID) -> String { "\(directory(.init(of: id)))/\(id)" }

@@ -47,6 +47,8 @@ extension MetadataError {
                 .invalidConfiguration,
                 "\(directory) is node \(node) of a cluster: open it as a ReplicatedMetadataEngine (what the others have written meanwhile would be missing)"
             )
+        case let error as DirectoryRefusal:
+            self.init(error.problem == .damagedMark ? .corruption : .invalidConfiguration, "\(error)")
         case DataDirectoryLockError.inUse, RaftNodeError.transport(.addressInUse): self.init(.inUse, "\(error)")
         case let error as BackupError: self.init(error)
         case RaftNodeError.joinsWithData(let directory):

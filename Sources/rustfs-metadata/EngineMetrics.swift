@@ -16,6 +16,13 @@ extension PrometheusMetricsFactory {
             }
         }
         registerCollector {
+            [
+                MetricSample(
+                    name: "rustfs_metadata_bodies_held", help: "Orphaned bodies that are kept until an operator decides.",
+                    value: Double(engine.heldBodyCount))
+            ]
+        }
+        registerCollector {
             var samples: [MetricSample] = []
             for owner in owners {
                 let request = ListBuckets(owner: owner, maxBuckets: Self.bucketCountMax)

@@ -20,6 +20,7 @@ extension EngineConfiguration {
         reservedByteCount = storage.reservedBytes
         changesByteCountMax = metadata.changeFeed.byteCountMax
         changesAgeMax = .seconds(metadata.changeFeed.hoursMax * 3600)
+        newestVersion = ClusterConfiguration.versionForTests ?? .newest
         paths.keyValue = AbsolutePath.of(metadata.local.kvPath)
         paths.objectData = AbsolutePath.of(metadata.local.mxPath)
         if let raft = metadata.replication?.raft {
@@ -53,12 +54,15 @@ extension ClusterConfiguration {
     }
 
     /// Makes a build say that it knows other rules than it does, older ones or newer ones that are like its newest: so that a test has two builds.
-    private static var versionOfTests: String { "RUSTFS_TEST_CLUSTER_VERSION" }
+    fileprivate static var versionForTests: ClusterVersion? {
+        let number = ProcessInfo.processInfo.environment["RUSTFS_TEST_CLUSTER_VERSION"].flatMap { UInt32($0) }
+        return number.flatMap { $0 >= 1 ? ClusterVersion($0) : nil }
+    }
 
     private static func version(_ replication: ServerConfiguration.Replication, _ logger: Logger) -> ClusterVersion {
         var newest = ClusterVersion.newest
-        if let text = ProcessInfo.processInfo.environment[versionOfTests], let number = UInt32(text), number >= 1 {
-            newest = ClusterVersion(number)
+        if let number = versionForTests {
+            newest = number
             logger.warning("The newest rules of this build are another number for a test", metadata: ["version": "\(number)"])
         }
         return replication.clusterVersionMax.map { min(newest, ClusterVersion(UInt32($0))) } ?? newest

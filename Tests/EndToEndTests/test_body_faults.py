@@ -375,6 +375,8 @@ def test_a_node_that_lost_all_its_bodies_serves_at_once_and_fills_up(own_cluster
     poor = followers(cluster)[0]
     poor.kill()
     shutil.rmtree(poor.data / "metadata" / "mx")
+    (poor.data / "metadata" / "mx").mkdir()
+    (poor.data / "metadata" / "mx" / "ACCEPT").touch()
     poor.start()
     wait_until(poor.is_ready, 30, "it serves")
     began = time.monotonic()

@@ -96,15 +96,52 @@ import Testing
             let asked = Mutex<[[BodyID]]>([])
             let report = try await store.sweep { batch in
                 asked.withLock { $0.append(batch) }
-                return batch.map { $0.sequence % 2 == 0 }
+                return batch.map { $0.sequence % 10 != 0 }
             }
             let batches = asked.withLock { $0 }
             #expect(batches.allSatisfy { $0.count <= ObjectDataStore.sweepBatchCount })
             #expect(batches.joined().count == 2_100)
             #expect(Set(batches.joined()) == ids)
             #expect(report.examinedCount == 2_100)
-            #expect(report.deletedCount == 1_050)
-            #expect(try fixture.bodyPaths().count == 1_050)
+            #expect(report.deletedCount == 210)
+            #expect(try fixture.bodyPaths().count == 1_890)
+        }
+    }
+
+    @Test(
+        "Implausibly many orphans are held back, also when they have become few among many, until the operator allows it once")
+    func hold() async throws {
+        try await StoreFixture.run { fixture in
+            let earlier = try fixture.open()
+            for _ in 0..<40 { _ = try await earlier.store([1]) }
+            let second = try fixture.open()
+            #expect(try await second.sweep { ids in ids.map { _ in false } }.held.count == 40)
+            #expect(second.heldCount == 40)
+            for _ in 0..<100 { _ = try await second.store([2]) }
+            #expect(OrphanLimit.isPlausible(orphanCount: 40, bodyCount: 140))
+
+            fixture.disk.crash(keeping: .nothing)
+            let third = try fixture.open()
+            var report = try await third.sweep { ids in ids.map { $0.origin == second.origin } }
+            report = try await third.resumeSweep(report)
+            #expect(report.held.count == 40 && report.deletedCount == 0 && report.foreignNameCount == 0)
+            #expect(try fixture.bodyPaths().count == 140)
+
+            _ = try fixture.disk.open("\(StoreFixture.root)/SWEEP", .createNew)
+            report = try await third.resumeSweep(report)
+            #expect(report.held.isEmpty && report.deletedCount == 40 && third.heldCount == 0)
+            #expect(try await fixture.open().sweep { ids in ids.map { _ in false } }.held.count == 100)
+        }
+    }
+
+    @Test("A hold keeps even one orphan, and ends by itself when the metadata refers to every body")
+    func holdEnds() async throws {
+        try await StoreFixture.run { fixture in
+            _ = try await fixture.open().store([1])
+            try ObjectDataStore.holdOrphans(in: StoreFixture.root, fileSystem: fixture.disk)
+            #expect(try await fixture.open().sweep { ids in ids.map { _ in false } }.held.count == 1)
+            #expect(try await fixture.open().sweep { ids in ids.map { _ in true } }.held.isEmpty)
+            #expect(try await fixture.open().sweep { ids in ids.map { _ in false } }.deletedCount == 1)
         }
     }
 
@@ -126,8 +163,7 @@ import Testing
             for _ in 0..<3 { _ = try await earlier.store([1]) }
             let store = try fixture.open()
             let report = try await store.sweep { ids in
-                // The next operations are a stat and an unlink for each.
-                fixture.disk.inject(.failure(.permission), at: fixture.disk.operationCount + 2)
+                fixture.disk.inject(.failure(.permission), atNext: "unlink")
                 return ids.map { _ in false }
             }
             #expect(report.examinedCount == 3)

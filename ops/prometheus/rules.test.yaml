@@ -172,6 +172,21 @@ tests:
               description: >-
                 Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
                 See docs/operations/cluster.md#when-something-is-broken
+  - name: orphaned bodies are held back
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_bodies_held{job="rustfs-metadata", instance="a"}', values: '0 40x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MetadataBodiesHeld}
+      - eval_time: 6m
+        alertname: MetadataBodiesHeld
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
+            exp_annotations:
+              summary: Node a holds back 40 orphaned bodies
+              description: >-
+                Its metadata may not be the one that they were written with. They are kept until an operator decides.
+                See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
   - name: many S3 requests have wrong keys, whichever way they are wrong
     interval: 1m
     input_series:

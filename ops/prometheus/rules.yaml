@@ -116,6 +116,17 @@ groups:
             Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
             See docs/operations/cluster.md#when-something-is-broken
 
+      - alert: MetadataBodiesHeld
+        expr: rustfs_metadata_bodies_held{job="rustfs-metadata"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} holds back {{ $value }} orphaned bodies"
+          description: >-
+            Its metadata may not be the one that they were written with. They are kept until an operator decides.
+            See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
+
       - alert: MetadataNotificationsDelayed
         expr: rustfs_metadata_notifications_delay_seconds{job="rustfs-metadata"} > 300
         for: 5m

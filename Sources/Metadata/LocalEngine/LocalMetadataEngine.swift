@@ -28,6 +28,7 @@ package final class LocalMetadataEngine: CoordinatedEngine {
     private let clock: @Sendable () -> UInt64
     private let bodyThreads: NIOThreadPool
     private let sweep: Task<Void, Never>
+    private let afterClosing: @Sendable () -> Void
     private let closing = Mutex<Task<Void, Never>?>(nil)
 
     /// Opens the stores, or makes them (the parent directories must exist), recovers what a crash left, and starts the
@@ -65,6 +66,7 @@ package final class LocalMetadataEngine: CoordinatedEngine {
         self.store = store
         keyValuePath = path
         clock = configuration.clock
+        afterClosing = configuration.afterClosing
         self.fileSystem = fileSystem
     }
 
@@ -155,11 +157,13 @@ package final class LocalMetadataEngine: CoordinatedEngine {
         await writer.close()
         publication.close()
         bodies.close()
+        sweep.cancel()
         await sweep.value
         // Reads that have begun hold their view; a store on disk keeps its lock until they end.
         try? await readThreads.shutdownGracefully()
         try? await bodyThreads.shutdownGracefully()
         store.close()
+        afterClosing()
     }
 
     // MARK: Sweeping
@@ -171,10 +175,19 @@ package final class LocalMetadataEngine: CoordinatedEngine {
     private static func startSweep(_ bodies: ObjectDataStore, _ snapshot: RocksDBSnapshot, _ logger: Logger) -> Task<
         Void, Never
     > {
-        Task {
+        // A task of its own lets go of the snapshot when it ends. The wait for an operator must not pin deleted data.
+        let search = Task {
+            try await bodies.sweep { ids in
+                try ids.map { try snapshot.withValue(KeySchema.body($0), in: KeySchema.bodies, tier: .all) { _ in } != nil }
+            }
+        }
+        return Task {
             do {
-                let report = try await bodies.sweep { ids in
-                    try ids.map { try snapshot.withValue(KeySchema.body($0), in: KeySchema.bodies, tier: .all) { _ in } != nil }
+                var report = try await search.value
+                while !report.held.isEmpty {
+                    // Only closing cancels it, and then the store refuses the next step.
+                    try? await Task.sleep(for: .seconds(1))
+                    report = try await bodies.resumeSweep(report)
                 }
                 logger.info(
                     "bodies left by earlier starts were swept",

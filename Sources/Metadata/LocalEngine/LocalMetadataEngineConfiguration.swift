@@ -29,6 +29,8 @@ package struct LocalMetadataEngineConfiguration: Sendable {
     package var commit: Commit = { store, transaction throws(KeyValueStoreError) in
         try store.commit(transaction, durability: .synced)
     }
+    /// Called once, when the stores are closed. It may block.
+    package var afterClosing: @Sendable () -> Void = {}
     package var logger: Logger
 
     package typealias Commit = @Sendable (RocksDBStore, RocksDBStore.Transaction) throws(KeyValueStoreError) -> Void

@@ -109,7 +109,8 @@ struct LogRecovery {
                 if name.hasSuffix(suffix), LogFormat.segmentNumber(String(name.dropLast(suffix.count))) != nil {
                     note(.unfinishedReserve, name, 0)
                     try fileSystem.unlink(path(name))
-                } else {
+                } else if name != "MARK" {
+                    // The mark says which node the directory belongs to (docs/formats/identity.md).
                     note(.foreignFile, name, 0)
                 }
                 continue

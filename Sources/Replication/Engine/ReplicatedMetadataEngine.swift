@@ -27,6 +27,8 @@ package struct ReplicatedMetadataEngineConfiguration: Sendable {
     package var reservedByteCount: UInt64 = 256 << 20
     /// Milliseconds UTC.
     package var clock: @Sendable () -> UInt64 = LocalMetadataEngineConfiguration.systemClock
+    /// Called once, when the stores are closed. It may block.
+    package var afterClosing: @Sendable () -> Void = {}
 
     package init(node: RaftNodeConfiguration, objectDataPath: String) {
         self.node = node
@@ -65,6 +67,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
     private let stamp: SharedStamp
     private let space: SpaceWatch
     private let clocks: ClockWatch
+    private let afterClosing: @Sendable () -> Void
     private let closing = Mutex<Task<Void, Never>?>(nil)
 
     /// Recovers the node's data. Blocks: not for event loops. `start` must follow, then `close`.
@@ -120,6 +123,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
         (keyValuePath, self.fileSystem) = (path, fileSystem)
         supportedVersion = configuration.node.replica.version
         writeLevel = configuration.writeLevel
+        afterClosing = configuration.afterClosing
         space = SpaceWatch(reserve)
         let files = ReplacementFiles(source: backupSource, threads: readThreads, logger: logger)
         node.applier.takeFiles { await files.write($0, to: $1) }
@@ -157,6 +161,7 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
         bodies.close()
         try? await readThreads.shutdownGracefully()
         try? await bodyThreads.shutdownGracefully()
+        afterClosing()
     }
 
     /// The last entry of the log that reads on this node see; nil once it is closed.

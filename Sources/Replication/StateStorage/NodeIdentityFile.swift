@@ -37,7 +37,7 @@ package struct NodeIdentityFile: Sendable {
         self.fileSystem = fileSystem
     }
 
-    /// - Returns: nil: there is no such file, so that the directory has not been a node's.
+    /// - Returns: nil: the directory has not been a node of a cluster.
     package func load() throws(NodeIdentityError) -> Contents? {
         let bytes: [UInt8]
         do throws(FileSystemError) {
@@ -46,7 +46,23 @@ package struct NodeIdentityFile: Sendable {
             guard error.code == .notFound else { throw .fileSystem(error) }
             return nil
         }
-        return try Contents(decoding: bytes, path: path)
+        return bytes == Self.singleNodeBytes ? nil : try Contents(decoding: bytes, path: path)
+    }
+
+    /// For a single node. Releases that know nothing of marks would write to data of any version, but they do refuse an identity of an
+    /// unknown layout. So the directory gets one. `load` takes it for no identity, and `create` replaces it.
+    func keepOutEarlyReleases() throws(NodeIdentityError) {
+        do throws(FileSystemError) {
+            guard try !fileSystem.exists(path) else { return }
+            try fileSystem.replaceFile(path, in: directory, with: Self.singleNodeBytes)
+        } catch { throw .fileSystem(error) }
+    }
+
+    private static var singleNodeBytes: [UInt8] {
+        var bytes = Contents.magic
+        bytes.appendLittleEndian(UInt32(2))
+        bytes.appendLittleEndian(bytes.checksum)
+        return bytes
     }
 
     /// Makes the directory this node's, with no start yet.

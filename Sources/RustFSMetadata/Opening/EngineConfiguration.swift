@@ -43,6 +43,9 @@ public struct EngineConfiguration: Sendable {
     /// Where else than in `directory` the parts are: the server lets its operator choose.
     package var paths: EnginePaths
 
+    /// Data of a later version is refused. Only tests say that the build knows another than it does.
+    package var newestVersion = ClusterVersion.newest
+
     /// - Parameters:
     ///   - directory: absolute, or relative to the process's working directory of now.
     ///   - cluster: `nil`: the engine is alone.

@@ -4,6 +4,7 @@ import BodyReplication
 package import FileSystem
 import FoundationEssentials
 import KeyValueStore
+import Logging
 package import Metadata
 import NIOPosix
 import PeerTransport
@@ -15,12 +16,17 @@ package import Replication
 package enum EngineOpening {
     /// Makes the directory if it is missing, and keeps other processes out of it for as long as the lock exists. Blocks.
     ///
-    /// - Throws: `DataDirectoryLockError`, `FileSystemError`, `BackupError.interrupted`.
+    /// - Throws: `DataDirectoryLockError`, `FileSystemError`, `BackupError.interrupted`; `DirectoryRefusal`, before anything is made.
     package static func lock(_ configuration: EngineConfiguration) throws -> DataDirectoryLock {
         let fileSystem = POSIXFileSystem()
+        let directories = directories(configuration, isReplica: configuration.cluster != nil)
+        // Not even the lock's file is left where a disk should have been mounted.
+        let wasUsed = try fileSystem.exists("\(configuration.directory)/\(DataDirectoryLock.fileName)")
+        if !wasUsed { try directories.check() }
         try fileSystem.makeDirectories(configuration.directory)
         let lock = try DataDirectoryLock(directory: configuration.directory, fileSystem: fileSystem)
         try BackupRestore.refuseInterrupted(configuration.directory, fileSystem: fileSystem)
+        if wasUsed { try directories.check() }
         return lock
     }
 
@@ -32,23 +38,66 @@ package enum EngineOpening {
             throw EngineOpeningError.belongsToCluster(directory: directory, node: contents.identity.node.rawValue)
         }
         let paths = configuration.paths
-        try makeParents(of: [paths.keyValue, paths.objectData], fileSystem)
+        let directories = directories(configuration, isReplica: false)
         var engine = LocalMetadataEngineConfiguration(
             keyValuePath: paths.keyValue, objectDataPath: paths.objectData, logger: configuration.logger)
         engine.blockCacheByteCount = configuration.cacheByteCount
         engine.reservedByteCount = UInt64(configuration.reservedByteCount)
-        let opened = engine
-        // Opening blocks on the disk.
-        return try await NIOThreadPool.singleton.runIfActive { try Metadata.LocalMetadataEngine(opened) }
+        engine.afterClosing = { markStop(of: directories, configuration.logger) }
+        return try await open(directories, makingParentsOf: [paths.keyValue, paths.objectData]) { [engine] in
+            try Metadata.LocalMetadataEngine(engine)
+        } close: {
+            await $0.close()
+        }
     }
 
     /// Recovers the node, without speaking to its peers yet. The caller holds the directory's lock.
     package static func replicated(
         _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
     ) async throws -> Replication.ReplicatedMetadataEngine {
-        let engine = try settings(configuration, cluster)
-        try makeParents(of: [engine.node.statePaths.keyValue, engine.objectDataPath], POSIXFileSystem())
-        return try await NIOThreadPool.singleton.runIfActive { try Replication.ReplicatedMetadataEngine(engine) }
+        var engine = try settings(configuration, cluster)
+        let directories = directories(configuration, isReplica: true)
+        engine.afterClosing = { markStop(of: directories, configuration.logger) }
+        return try await open(directories, makingParentsOf: [engine.node.statePaths.keyValue, engine.objectDataPath]) {
+            [engine] in
+            try Replication.ReplicatedMetadataEngine(engine)
+        } close: {
+            await $0.close()
+        }
+    }
+
+    private static func directories(_ configuration: EngineConfiguration, isReplica: Bool) -> NodeDirectories {
+        let paths = configuration.paths
+        return NodeDirectories(
+            data: configuration.directory, keyValue: paths.keyValue, bodies: paths.objectData,
+            raft: isReplica ? (paths.log, paths.snapshots) : nil, version: configuration.newestVersion,
+            fileSystem: POSIXFileSystem())
+    }
+
+    /// Makes an engine on directories that belong together, and marks them before anybody can write.
+    private static func open<Engine: Sendable>(
+        _ directories: NodeDirectories, makingParentsOf paths: [String], make: @escaping @Sendable () throws -> Engine,
+        close: (Engine) async -> Void
+    ) async throws -> Engine {
+        // Opening blocks on the disk.
+        let engine = try await NIOThreadPool.singleton.runIfActive {
+            try directories.prepare()
+            try makeParents(of: paths, POSIXFileSystem())
+            return try make()
+        }
+        do {
+            try await NIOThreadPool.singleton.runIfActive { try directories.markStart() }
+        } catch {
+            await close(engine)
+            throw error
+        }
+        return engine
+    }
+
+    private static func markStop(of directories: NodeDirectories, _ logger: Logger) {
+        do { try directories.markStop() } catch {
+            logger.warning("The stop was not recorded in the node's directories", metadata: ["error": "\(error)"])
+        }
     }
 
     private static func settings(
