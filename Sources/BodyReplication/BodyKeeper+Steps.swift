@@ -128,12 +128,11 @@ extension BodyKeeper {
                 "bodies were compared with the state",
                 metadata: ["missing": "\(missingCount)", "orphaned": "\(orphans.count)"])
         }
-        // A replacement does not explain what was held back before it.
-        let wasHeld = try await store.isHolding()
+        let isHeld = try await store.isHolding()
         let unexplainedCount = orphanHistory.withLock { [orphans] known in
             let wasReplaced = known.replacementCount != ledger.replacementCount
             known.replacementCount = replacementCount
-            return known.history.found(orphans, isExpected: (wasReplaced || isRestoring) && !wasHeld)
+            return known.history.found(orphans, isExpected: wasReplaced || isRestoring, isHeld: isHeld)
         }
         let isAllowed = try await store.mayDelete(orphanCount: unexplainedCount, of: bodyCount)
         if isAllowed, !OrphanLimit.isPlausible(orphanCount: unexplainedCount, bodyCount: bodyCount) {
