@@ -19,6 +19,13 @@ package struct S3Error: Error, Sendable, Equatable {
     /// The connection cannot be used any more (the request's body was not read to its end).
     package var closesConnection: Bool
 
+    /// Errors that tell the client the same are equal, whatever their causes: requests are decided again by comparing with `.accessChanged`.
+    package static func == (left: S3Error, right: S3Error) -> Bool {
+        left.code == right.code && left.status == right.status && left.message == right.message
+            && left.details == right.details && left.headers == right.headers && left.closesConnection == right.closesConnection
+            && left.isUnavailable == right.isUnavailable && left.isOutcomeUnknown == right.isOutcomeUnknown
+    }
+
     package struct Detail: Sendable, Equatable {
         package var name: String
         package var value: String
