@@ -4,7 +4,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from support.admin import ask, rustfs_admin
 from support.cluster import wait_until
 
@@ -100,32 +99,26 @@ def diverged(own_cluster):
     """A node with an acknowledged write that the two others have lost: one was down, and the other is rolled back."""
     cluster = filled(own_cluster())
     intact, rolled_back, behind = cluster.nodes
-    wait_until(lambda: rustfs_admin("metadata", "transfer-leadership", "--to", 1, node=intact).code == 0, 30, "node 1 leads")
-    behind.stop()
-    rolled_back.stop()
+    for node in cluster.nodes:
+        node.kill()
     copy = shutil.copytree(rolled_back.data, cluster.directory / "copy")
-    intact.stop()
     for node in (intact, rolled_back):
         node.start()
     cluster.wait_until_ready(nodes=[intact, rolled_back])
     for _ in range(20):
         put(intact, "/kept/small", b"acknowledged")
     term = intact.status()["term"]
-    intact.stop()
+    intact.kill()
     rolled_back.kill()
     shutil.rmtree(rolled_back.data)
     shutil.copytree(copy, rolled_back.data)
     for node in (rolled_back, behind):
         node.start()
     cluster.wait_until_ready(nodes=[rolled_back, behind])
-
-    def has_passed_term():
+    # With a later term the intact node would be elected, and the two would be the ones to stop.
+    while behind.status()["term"] < term:
         leader = cluster.wait_for_leader()
         rustfs_admin("metadata", "transfer-leadership", "--to", 5 - leader.number, node=leader)
-        return behind.status()["term"] > term
-
-    # In a term that node 1 has used too, their entries would look like its own.
-    wait_until(has_passed_term, 60, "a later term")
     put(behind, "/kept/small", b"newest")
     return intact.start()
 
@@ -136,12 +129,13 @@ def test_a_node_that_a_leader_contradicts_stops_for_good_and_its_data_can_be_sav
 
     wait_until(is_stopped, 60, diverged.log)
     assert not diverged.is_ready() and get(diverged, "/kept/small").status == 503
-    diverged.stop()
-    for node in diverged.cluster.nodes[1:]:
+    wait_until((diverged.data / "metadata/kv/DIVERGED").exists, 30, "the finding is written down")
+    for node in diverged.cluster.nodes:
         node.kill()
     diverged.start()
     wait_until(is_stopped, 60, diverged.log)
-    assert get(diverged, "/kept/small", **{"x-rustfs-read-consistency": "eventual"}).body == b"acknowledged"
+    eventual = {"x-rustfs-read-consistency": "eventual"}
+    wait_until(lambda: get(diverged, "/kept/small", **eventual).body == b"acknowledged", 30, "its own log is applied again")
     run = rustfs_admin(
         "metadata", "snapshot", "create", "--consistency", "eventual", "--with-data", "--path", tmp_path / "saved.snap", node=diverged)
     assert run.code == 0, run

@@ -18,6 +18,8 @@ package struct ApplyReport: Sendable, Equatable {
     package var version: ClusterVersion?
     /// The digest of the state behind the last entry, if that is one at which all replicas remember it.
     package var mark: DigestMark?
+    /// The same for any last entry.
+    package var digest: StateDigest?
     /// What the state says of replacements of itself, if that changed.
     package var restore: RestoreState?
     /// The entry, which is alone, has replaced the metadata.

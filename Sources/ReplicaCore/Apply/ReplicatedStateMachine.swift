@@ -158,6 +158,7 @@ package struct ReplicatedStateMachine {
         finishBatch(in: transaction)
         report.index = appliedIndex
         report.term = term
+        report.digest = digest
         if last.marksDigest { report.mark = DigestMark(index: appliedIndex, digest: digest) }
     }
 

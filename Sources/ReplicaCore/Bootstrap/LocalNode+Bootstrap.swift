@@ -17,7 +17,7 @@ extension LocalNode {
         case .refusal(let refusal): refused(refusal, by: sender)
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotRequest, .snapshotChunk, .snapshotAnswer, .command,
             .clockRequest, .clockAnswer,
-            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .store, .health:
+            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store:
             break
         }
     }

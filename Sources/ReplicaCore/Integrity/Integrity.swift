@@ -32,7 +32,7 @@ package struct Integrity: Sendable {
     /// While the store is withheld: when this node last followed a leader that may have a sound one, or began to wait for one.
     private var hadSourceAt = ClockReading.zero
     private var handedOverAt: ClockReading?
-    private var reported: (report: StoreReport, at: ClockReading)?
+    private var reported: (report: StoreReport, applied: LogIndex, at: ClockReading)?
 
     package var isChecking: Bool { running != nil }
 
@@ -42,6 +42,8 @@ package struct Integrity: Sendable {
     mutating func recall(_ damage: String, _ local: inout LocalNode) {
         hadSourceAt = local.now
         set(damage, &local)
+        // Before the first tick: the damage may have shown in applying an entry that is about to be applied again.
+        local.core.holdsApplying = awaitsSnapshot(local)
     }
 
     mutating func checked(_ number: UInt64, _ outcome: StoreCheck.Outcome, _ local: inout LocalNode) {
@@ -118,13 +120,15 @@ package struct Integrity: Sendable {
         // Damage that this process has seen in this store does not go away.
         guard local.store.damage == nil else { return checkedAt == nil }
         func isOpen(_ index: LogIndex) -> Bool { index > soundAt && index <= local.applied }
-        return isOpen(checkAt)
+        return isOpen(checkAt(local))
             || peers.all.contains { isOpen($0.report.checkAt) || local.isLeader && isOpen($0.report.rebuildAt) }
     }
 
     /// The entry at which this node wants all stores checked. Where two digests differ, that tells which of them is not backed by records.
-    private var checkAt: LogIndex {
-        peers.all.reduce(asked?.index ?? .zero) { max($0, $1.report.isDamaged ? .zero : $1.differsSince ?? .zero) }
+    private func checkAt(_ local: LocalNode) -> LogIndex {
+        let index = asked?.index ?? .zero
+        guard local.settings.scrubPeriodMilliseconds != nil else { return index }
+        return peers.all.reduce(index) { max($0, $1.report.isDamaged ? .zero : $1.differsSince ?? .zero) }
     }
 
     // MARK: Damage
@@ -139,7 +143,7 @@ package struct Integrity: Sendable {
     }
 
     /// Another node that has not said that its store is damaged.
-    private func isSource(_ node: NodeID, _ local: LocalNode) -> Bool { node != local.id && peers[node]?.isDamaged != true }
+    private func isSource(_ node: NodeID, _ local: LocalNode) -> Bool { node != local.id && !peers.damaged.contains(node) }
 
     /// Applying stops, so that a snapshot of the leader is not outdated when it arrives. It goes on when there has been no such leader for
     /// a while: this node may have the only log that can be elected, and may not campaign before it has applied a change of members.
@@ -175,7 +179,7 @@ package struct Integrity: Sendable {
     private func report(_ local: LocalNode) -> StoreReport {
         var report = StoreReport()
         report.isDamaged = local.store.damage != nil
-        (report.soundAt, report.damagedAt, report.checkAt) = (soundAt, damagedAt, checkAt)
+        (report.soundAt, report.damagedAt, report.checkAt) = (soundAt, damagedAt, checkAt(local))
         if local.core.holdsApplying { report.rebuildAt = local.core.handedToApply }
         return report
     }
@@ -189,8 +193,9 @@ package struct Integrity: Sendable {
         {
             return
         }
-        reported = (report, local.now)
-        report.mark = digests.newest
+        let isQuiet = reported?.applied == local.applied
+        reported = (report, local.applied, local.now)
+        report.mark = isQuiet ? digests.latest ?? digests.newest : digests.newest
         for member in local.core.configuration.members where member != local.id { local.send(.store(report), to: member) }
     }
 

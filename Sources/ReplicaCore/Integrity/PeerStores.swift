@@ -7,15 +7,19 @@ struct PeerStores: Sendable {
         let node: NodeID
         var report: StoreReport
         var heardAt: ClockReading
-        /// The first entry at which its digest was seen to differ from this node's; nil: the last that could be compared was equal.
+        /// The first entry at which its digest was seen to differ from this node's; nil: none was, or a later one was equal.
         var differsSince: LogIndex?
     }
 
     private(set) var all: [Peer] = []
+    /// Members whose last word was that their store is damaged, however long ago: silence does not repair it.
+    private(set) var damaged: [NodeID] = []
 
     subscript(node: NodeID) -> StoreReport? { all.first { $0.node == node }?.report }
 
     mutating func take(_ report: StoreReport, from node: NodeID, at now: ClockReading) {
+        damaged.removeAll { $0 == node }
+        if report.isDamaged { damaged.append(node) }
         guard let place = all.firstIndex(where: { $0.node == node }) else {
             return all.append(Peer(node: node, report: report, heardAt: now))
         }
@@ -29,7 +33,12 @@ struct PeerStores: Sendable {
         all.removeAll { local.now.milliseconds(since: $0.heardAt) > local.settings.unreachableMilliseconds }
         for place in all.indices {
             guard let mark = all[place].report.mark, let own = digests[mark.index] else { continue }
-            all[place].differsSince = own == mark.digest ? nil : all[place].differsSince ?? mark.index
+            let since = all[place].differsSince ?? mark.index
+            if own != mark.digest {
+                all[place].differsSince = since
+            } else if mark.index >= since {
+                all[place].differsSince = nil
+            }
         }
     }
 
@@ -44,7 +53,8 @@ struct PeerStores: Sendable {
         let voters = local.core.configuration.voters
         let marks = all.compactMap { peer -> DigestMark? in
             guard voters.contains(peer.node), !peer.report.isDamaged, let since = peer.differsSince,
-                min(soundAt, peer.report.soundAt) >= since, let mark = peer.report.mark, digests[mark.index] != nil
+                min(soundAt, peer.report.soundAt) >= since, let mark = peer.report.mark,
+                let own = digests[mark.index], own != mark.digest
             else { return nil }
             return mark
         }

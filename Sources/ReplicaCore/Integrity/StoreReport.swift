@@ -12,7 +12,7 @@ package struct StoreReport: Hashable, Sendable {
     package var checkAt = LogIndex.zero
     /// The sender waits for a snapshot of the leader that contains this entry; 0: it does not.
     package var rebuildAt = LogIndex.zero
-    /// The newest running digest that the sender remembers.
+    /// The sender's running digest at an entry where the receiver probably knows its own.
     package var mark: DigestMark?
 
     package init() {}

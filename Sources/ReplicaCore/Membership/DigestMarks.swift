@@ -12,6 +12,8 @@ struct DigestMarks: Sendable {
 
     /// Ascending.
     private var marks: [DigestMark] = []
+    /// Behind the last batch. Replicas share that index only while nothing is written.
+    var latest: DigestMark?
 
     mutating func add(_ mark: DigestMark) {
         // After a snapshot that is older than what was here, should that ever be.
@@ -22,7 +24,9 @@ struct DigestMarks: Sendable {
 
     var newest: DigestMark? { marks.last }
 
-    subscript(index: LogIndex) -> StateDigest? { marks.last { $0.index == index }?.digest }
+    subscript(index: LogIndex) -> StateDigest? {
+        latest?.index == index ? latest?.digest : marks.last { $0.index == index }?.digest
+    }
 }
 
 extension Entry {

@@ -70,9 +70,9 @@ extension PeerMessage {
         case status = 49
         case refusal = 50
         case freeSpace = 51
-        case health = 52
         case clockRequest = 55
         case clockAnswer = 56
+        case health = 52
         case command = 64
         case commandAnswer = 65
         case digestRequest = 66

@@ -43,7 +43,6 @@ extension [UInt8] {
         case .freeSpace(let byteCount):
             append(.freeSpace)
             appendLittleEndian(byteCount)
-        case .health(let report): append(report)
         case .clockRequest(let request):
             append(.clockRequest)
             appendLittleEndian(request.start)
@@ -53,6 +52,7 @@ extension [UInt8] {
             appendLittleEndian(answer.request.start)
             appendLittleEndian(answer.request.sentAt.nanoseconds)
             appendLittleEndian(answer.milliseconds)
+        case .health(let report): append(report)
         case .refusal(let refusal):
             append(.refusal)
             append(refusal.rawValue)

@@ -64,7 +64,7 @@ package enum PeerMessage: Hashable, Sendable {
         // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
-        case .raft, .health, .clockRequest, .clockAnswer: .control
+        case .raft, .clockRequest, .clockAnswer, .health: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
@@ -332,4 +332,6 @@ package enum MessageRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case misaddressed = 3
     /// The sender was a member, and is none any more.
     case removed = 4
+    /// The sender has acknowledged entries of the receiver's term that the receiver, who leads it, never had.
+    case otherHistory = 5
 }

@@ -47,6 +47,8 @@ extension LocalNode {
                 found.insert(.behind)
             }
             if peers.own.isMasterKeyMissing { found.insert(.masterKeyMissing) }
+            if isClockOff { found.insert(.clockOff) }
+            if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {
                 found.insert(.rolledBack)
             }

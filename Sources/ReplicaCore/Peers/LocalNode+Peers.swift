@@ -37,6 +37,10 @@ extension LocalNode {
         do throws(MessageError) { try core.step(message) } catch {
             // A heartbeat names no more than what this node has acknowledged.
             if case .heartbeat = message.body, case .beyondLog = error { peers.own.hasLostEntries = true }
+            // The follower cannot see this itself. The connection stays, so that it is told.
+            if case .appendResponse = message.body, case .beyondLog = error, version >= .deepVerification {
+                return send(.refusal(.otherHistory), to: message.from)
+            }
             effects.append(.note(.invalidMessage(from: message.from, error)))
             if case .contradictsCommitted(let index, _) = error {
                 divergence = "node \(message.from) leads with another entry \(index) than the one that is committed here"

@@ -179,6 +179,9 @@ package struct LocalNode: Sendable {
         }
         // A member knows another disk under this id: a cluster exists, and has not founded itself with this one.
         if case .bootstrapping = phase, refusal == .wrongIncarnation { learnOfCluster(from: sender) }
+        if isMember, refusal == .otherHistory, sender == core.leader, version >= .deepVerification {
+            divergence = "node \(sender) leads without entries that are committed here"
+        }
         // A removed node hears nothing of the log any more, not even that it was removed.
         if isMember, refusal == .removed, genesis != nil, !core.configuration.members.hasSorted(id) { doubtMembership() }
     }

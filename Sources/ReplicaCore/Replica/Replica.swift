@@ -69,6 +69,7 @@ package struct Replica: Sendable {
     package mutating func handle(_ event: ReplicaEvent, at now: ClockReading) {
         local.now = max(local.now, now)
         if case .stopped(let reason) = local.phase {
+            if case .diverged = reason { local.finishApplying(after: event) }
             refuse(event, reason)
             return
         }
@@ -179,6 +180,7 @@ package struct Replica: Sendable {
         guard local.take(report) else { return }
         if report.hasReplacedState { integrity.storeReplaced(&local) }
         if let mark = report.mark { verification.digests.add(mark) }
+        verification.digests.latest = report.digest.map { DigestMark(index: report.index, digest: $0) }
         proposals.applied(report, &local)
         reads.applied(&local)
         membership.advance(&local)
@@ -258,6 +260,8 @@ package struct Replica: Sendable {
             repeat { proposals.flush(&local) } while performReady()
             proposals.tellProgress(&local)
             snapshots.pumpTransfers(&local)
+        } else if case .stopped(.diverged) = local.phase {
+            local.handOutCommitted()
         }
         if local.effects.isEmpty { return [] }
         defer {
@@ -335,7 +339,7 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .observed, .wallClock,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .wallClock, .observed,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

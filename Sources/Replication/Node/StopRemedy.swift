@@ -24,7 +24,7 @@ package enum StopRemedy: Sendable, Equatable {
 
     package init(_ reason: StopReason) {
         switch reason {
-        case .shutdown, .removed: self = .intervention
+        case .shutdown, .removed, .diverged: self = .intervention
         // Only a newer program can apply the entry.
         case .applyFailed(let detail) where detail.contains("unknown to this build"): self = .intervention
         case .logFailed(let detail), .applyFailed(let detail), .installFailed(let detail): self.init(failure: detail)

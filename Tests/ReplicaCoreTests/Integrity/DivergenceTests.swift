@@ -38,6 +38,20 @@ struct DivergenceTests {
         #expect(node.reads[token] == node.stopReason.map { .failed(.stopped($0)) })
     }
 
+    @Test("A follower that has more entries of the leader's own term than the leader is told so, and stops")
+    func ahead() throws {
+        let cluster = try TestCluster.filled(3)
+        let (leader, node) = (try #require(cluster.leader), cluster.followers[0])
+        let core = try #require(node.replica?.local.core)
+        // As if another node had led the same term, before the others were rolled back.
+        let entry = Entry(index: core.lastIndex.next, term: core.term, payload: [])
+        let request = AppendRequest(
+            previousIndex: core.lastIndex, previousTerm: core.term, commit: entry.index, entries: [entry])
+        cluster.deliver(try #require(leader.replica).local.envelope(to: node.node, .raft(core.term, .append(request))))
+        try cluster.run { isDiverged(node) }
+        #expect(leader.isLeader && leader.stopReason == nil)
+    }
+
     @Test("A sound store with another digest than the majority's is not rebuilt: its node stops, and only that one")
     func outvoted() throws {
         let cluster = try TestCluster.filled(3)
@@ -58,7 +72,6 @@ struct DivergenceTests {
             return true
         }
         try cluster.putAndWait("fork", 1, on: leader)
-        _ = cluster.command(.verify, on: leader)
         try cluster.run { isDiverged(odd) }
         cluster.run(milliseconds: 2000)
         #expect(cluster.nodes.count { $0.stopReason != nil } == 1)

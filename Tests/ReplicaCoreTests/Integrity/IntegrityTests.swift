@@ -98,6 +98,7 @@ struct IntegrityTests {
         try cluster.run { damaged.health.isWithheld }
         try restart(damaged, cluster)
         #expect(damaged.health.isWithheld)
+        #expect(damaged.health.damage?.hasPrefix("system: the counters") == true, "it names no key")
         let (read, write) = (cluster.read(.eventual, on: damaged), try cluster.put("no", 1, on: damaged))
         #expect(damaged.reads[read] == .failed(.storeDamaged))
         #expect(damaged.outcomes[write] == .refused(.storeDamaged))
@@ -124,6 +125,21 @@ struct IntegrityTests {
         try expectRepaired(cluster)
     }
 
+    @Test("A node that starts with known damage applies nothing before it is rebuilt: the entry that failed would fail again")
+    func appliesNothing() throws {
+        let cluster = try TestCluster.filled(3)
+        let (leader, damaged) = (try #require(cluster.leader), cluster.followers[0])
+        cluster.loses = { if case .snapshotChunk = $0.message { true } else { false } }
+        try damaged.loseRecord()
+        try restart(damaged, cluster)
+        try cluster.run { damaged.replica?.receivedShare != nil }
+        let applied = damaged.machine?.appliedIndex
+        for number in 1...3 { try cluster.putAndWait("committed", UInt64(number), on: leader) }
+        try restart(damaged, cluster)
+        cluster.run(milliseconds: 500)
+        #expect(damaged.machine?.appliedIndex == applied)
+    }
+
     @Test("A leader finds its own damage before it would pass it on, and the one sound member repairs both")
     func twoDamaged() throws {
         let cluster = try TestCluster.filled(3)
@@ -144,6 +160,10 @@ struct IntegrityTests {
         try cluster.run { cluster.nodes.allSatisfy { $0.health.damage != nil && !$0.health.isWithheld } }
         for node in cluster.nodes { try cluster.putAndWait("still", 1, on: node) }
         #expect(cluster.nodes.allSatisfy { $0.installCount == 0 })
+        // Nor does a member that falls silent count as sound.
+        cluster.followers.first?.crash()
+        cluster.run(milliseconds: 2000)
+        try cluster.putAndWait("without one", 1, on: try cluster.awaitLeader())
     }
 
     @Test("In a cluster of an older version a damaged member serves nothing, and sends no message that others would not know")

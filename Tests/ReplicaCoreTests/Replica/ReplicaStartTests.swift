@@ -86,11 +86,11 @@ struct ReplicaStartTests {
     @Test("A state of rules that this build does not know is no start")
     func unknownVersion() {
         var state = Self.state(applied: 7, term: 2)
-        state.version = ClusterVersion(9)
+        state.version = ClusterVersion(ClusterVersion.newest.rawValue + 1)
         let start = ReplicaStart(
             identity: NodeIdentity(NodeID(1), Incarnation(1)), start: 1, stored: Self.log(base: 5, runs: [(6, 2)], last: 9),
             state: state, snapshot: nil, configured: [], seed: 1)
-        #expect(throws: ReplicaStartError.unknownVersion(ClusterVersion(9))) {
+        #expect(throws: ReplicaStartError.unknownVersion(state.version)) {
             try Replica(start, settings: ReplicaSettings())
         }
     }
