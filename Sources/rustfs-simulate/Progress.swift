@@ -33,7 +33,7 @@ struct Progress {
         print(
             "\(seedCount) seeds without a violation, digest \(String(digest, radix: 16)): \(figures); committed \(total.committedCount), "
                 + "leaders \(total.leaderCount), faults \(total.faultCount), restarts \(total.restartCount), snapshots installed "
-                + "\(total.installCount), writes \(total.acknowledgedCount), unknown \(total.unknownCount), reads \(total.readCount), "
+                + "\(total.installCount), rebuilds \(total.rebuildCount), writes \(total.acknowledgedCount), unknown \(total.unknownCount), reads \(total.readCount), "
                 + "states compared \(total.comparisonCount), undecided histories \(total.undecidedCount), turns with several events "
                 + "\(total.sharedTurnCount), messages held until a tick \(total.deferredCount)\(total.bodies)\(total.restores)"
                 + total.upgrades

@@ -31,6 +31,10 @@ final class SimulatedNode {
     var hadLog = false
     /// Something was done to the log that recovery may refuse.
     var isDamaged = false
+    /// The store fails its checks.
+    var hasDamagedStore = false
+    /// What the node has written down about that.
+    var finding: StoreFinding?
     /// It is not the disk that was a member any more.
     var isWiped = false
     /// Times of the disk are multiplied by it.
@@ -75,6 +79,7 @@ final class SimulatedNode {
         installedIndex = nil
         hadLog = false
         isDamaged = false
+        (hasDamagedStore, finding) = (false, nil)
     }
 
     static let logDirectory = "/data/raft/log"

@@ -147,6 +147,7 @@ extension Simulation {
             process.machine = try loadMachine(node, process.settings)
             node.installedIndex = id.index
             node.reception = nil
+            node.hasDamagedStore = false
             statistics.installCount += 1
             process.pipeline.installed(
                 InstalledState(state: process.machine.state, results: try results(node, process)))

@@ -52,6 +52,7 @@ extension Simulation {
             sendOrDefer(envelope, node, process)
         case .log(let work):
             if case .install(_, let append) = work, let mark = append.snapshot { checker?.installing(mark, on: node.id) }
+            if case .rebuild(let id) = work { rebuilding(id, node) }
             process.pipeline.add(work)
         case .fetch(let fetch): schedule(.work(node.reference, .fetch(fetch)), after: diskDelay(node, 50...400))
         case .apply(let entries):
@@ -72,11 +73,8 @@ extension Simulation {
         case .storeChunk(let id, let number, let bytes): try storeChunk(id, number, bytes, node)
         case .finishReception(let id): finishReception(id, node)
         case .abandonReception(let id): if node.reception?.offer.id == id { node.reception = nil }
-        case .checkStore(let check):
-            let outcome = StoreCheck.Outcome(checking: node.store.makeSnapshot())
-            schedule(.work(node.reference, .replica(.storeChecked(check.number, outcome))), after: diskDelay(node, 500...5_000))
-        case .storeHealth(let health):
-            throw InvariantViolation(.equalStates, "the state of node \(node.id) contradicts itself: \(health.damage ?? "")")
+        case .checkStore(let check): try checkStore(check, node)
+        case .storeHealth(let health): node.finding = health.damage.map { .damaged($0) }
         case .connect(let contacts): connect(contacts.map(\.node), node, process)
         case .softState(let softState):
             trace.note(.softState(softState), node: node.number, at: now)
@@ -102,6 +100,7 @@ extension Simulation {
                 body, term: term, from: node.id, incarnation: node.incarnation.rawValue, to: envelope.to,
                 settings: process.settings.raft)
         case .digestAnswer(let answer): try checker?.telling(answer.digest, at: answer.index, by: node.id)
+        case .store(let report): if let mark = report.mark { try checker?.telling(mark.digest, at: mark.index, by: node.id) }
         default: break
         }
     }

@@ -10,7 +10,7 @@ extension Simulation {
     private static let sudden: [FaultClasses] = [
         .resets, .oneWayLoss, .partitions, .kills, .powerLoss, .stopsInsideIO, .crashStorms, .pauses, .wipedDisks, .diskErrors,
         .fullDisks, .diskStalls, .damage, .damagedSnapshots, .clockSteps, .clockFreezes, .membership, .transfers,
-        .forcedSnapshots,
+        .forcedSnapshots, .damagedStores,
     ]
 
     func causeFault() throws(InvariantViolation) {
@@ -40,6 +40,7 @@ extension Simulation {
         case .crashStorms: try crashMany(&random)
         case .pauses: pause(node, &random)
         case .wipedDisks: try wipe(node)
+        case .damagedStores: try damageStore(node)
         case .stopsInsideIO, .diskErrors, .fullDisks, .diskStalls, .damage, .damagedSnapshots:
             causeDiskFault(kind, node, &random)
         case .clockSteps: node.clock.stepWall(byMilliseconds: Int64(random.next(in: -3_600_000...3_600_000)))
@@ -48,7 +49,12 @@ extension Simulation {
             schedule(.mend(.clockRate(node: node.number)), after: UInt64(random.next(in: 20_000...800_000)))
         case .membership: changeMembers(&random)
         case .transfers: ask(.transferLeadership(to: random.pick(nodes).id), leader() ?? node)
-        case .forcedSnapshots: ask(.takeSnapshot, node)
+        case .forcedSnapshots:
+            switch random.next(below: 4) {
+            case 0: try feed(.snapshotOutdated(isUrgent: random.chance(1, in: 2)), to: node)
+            case 1: try feed(.logFillsDisk, to: node)
+            default: ask(.takeSnapshot, node)
+            }
         default: preconditionFailure("a fault that does not come suddenly")
         }
     }
@@ -138,6 +144,7 @@ extension Simulation {
         let gone = newest.voters.count { id in
             guard let voter = self.node(id) else { return true }
             return voter === node || voter.condition != .serves || voter.isWiped || voter.isDamaged || hasDamagedBody(voter)
+                || voter.hasDamagedStore
         }
         return gone <= (newest.voters.count - 1) / 2
     }

@@ -169,6 +169,7 @@ extension Simulation {
                 return "node \(node.number) has applied \(process.machine.appliedIndex) of \(core.commit)"
             }
             guard process.replica.local.core.leader == leader.id else { return "node \(node.number) follows another leader" }
+            if process.replica.local.store.isWithheld { return "node \(node.number) has not rebuilt its store" }
         }
         return bodyObstacle
     }

@@ -178,6 +178,8 @@ extension Simulation {
             replica = try Replica(start, settings: settings)
         } catch { throw InvariantViolation(.damageIsNotTruncation, "node \(node.id) cannot start: \(error)") }
         try checker?.started(node.id, replica.local.core)
+        if let finding = node.finding { replica.handle(.recalled(finding), at: node.clockReading(at: now)) }
+        replica.handle(.wallClock(milliseconds: node.clock.wallMilliseconds(at: now)), at: node.clockReading(at: now))
         let effects = replica.takeEffects()
         let process = NodeProcess(
             replica: replica, settings: settings, applyLimits: drawApplyLimits(), log: log, machine: machine)

@@ -29,6 +29,8 @@ extension Simulation {
                     statistics.deferredCount += 1
                     send(envelope, from: node)
                 }
+                let wallClock = node.clock.wallMilliseconds(at: now)
+                process.replica.handle(.wallClock(milliseconds: wallClock), at: node.clockReading(at: now))
             }
             process.replica.handle(event, at: node.clockReading(at: now))
         }

@@ -29,6 +29,8 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var faultCount = 0
     package var restartCount = 0
     package var installCount = 0
+    /// Installations that replaced a damaged store and kept the log.
+    package var rebuildCount = 0
     package var acknowledgedCount = 0
     package var refusedCount = 0
     package var unknownCount = 0
@@ -88,6 +90,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         faultCount += other.faultCount
         restartCount += other.restartCount
         installCount += other.installCount
+        rebuildCount += other.rebuildCount
         acknowledgedCount += other.acknowledgedCount
         refusedCount += other.refusedCount
         unknownCount += other.unknownCount

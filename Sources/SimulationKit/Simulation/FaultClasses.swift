@@ -38,6 +38,8 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
     package static let damagedSnapshots = FaultClasses(rawValue: 1 << 18)
     /// The same in the bodies of large objects, in runs that have them.
     package static let damagedBodies = FaultClasses(rawValue: 1 << 27)
+    /// A store fails its checks until a snapshot has replaced it.
+    package static let damagedStores = FaultClasses(rawValue: 1 << 29)
 
     // Clocks.
     package static let drift = FaultClasses(rawValue: 1 << 19)
@@ -62,6 +64,7 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
         ("clock-freezes", .clockFreezes), ("membership", .membership), ("transfers", .transfers),
         ("forced-snapshots", .forcedSnapshots), ("oversized-proposals", .oversizedProposals),
         ("slow-streams", .slowStreams), ("damaged-bodies", .damagedBodies), ("restores", .restores),
+        ("damaged-stores", .damagedStores),
     ]
 
     package static let everything = FaultClasses(all.map(\.faults))

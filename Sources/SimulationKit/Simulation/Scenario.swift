@@ -32,7 +32,9 @@ package struct Scenario: Sendable {
             faults: [.kills, .powerLoss, .stopsInsideIO, .crashStorms, .pauses, .changedSettings], usesAll: true),
         Scenario(
             name: "disk", summary: "disks fail, fill up, stall and rot",
-            faults: [.diskErrors, .fullDisks, .diskStalls, .damage, .damagedSnapshots, .powerLoss, .stopsInsideIO],
+            faults: [
+                .diskErrors, .fullDisks, .diskStalls, .damage, .damagedSnapshots, .damagedStores, .powerLoss, .stopsInsideIO,
+            ],
             usesAll: true, nodeCounts: 3...5),
         Scenario(
             name: "membership", summary: "members come and go while nodes crash and disks are wiped",
@@ -42,7 +44,7 @@ package struct Scenario: Sendable {
             name: "snapshots", summary: "followers fall behind and are brought up by snapshots",
             faults: [
                 .forcedSnapshots, .partitions, .kills, .powerLoss, .damagedSnapshots, .loss, .reordering, .lateness,
-                .duplication,
+                .duplication, .damagedStores,
             ],
             usesAll: true, nodeCounts: 3...5),
         Scenario(
