@@ -628,6 +628,7 @@ components:
             missing: { type: integer, minimum: 0 }
             missing_bytes: { type: integer, minimum: 0 }
             unnamed: { type: integer, minimum: 0 }
+            held: { type: integer, minimum: 0 }
             repaired: { type: integer, minimum: 0 }
             repaired_bytes: { type: integer, minimum: 0 }
             damaged_blocks: { type: integer, minimum: 0 }

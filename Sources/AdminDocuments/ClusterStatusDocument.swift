@@ -104,6 +104,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var missing: Int
         package var missingBytes: UInt64
         package var unnamed: Int
+        /// Orphans that wait for an operator's decision. Nil from a node of an earlier release.
+        package var held: Int?
         package var repaired: UInt64
         package var repairedBytes: UInt64
         package var damagedBlocks: UInt64

@@ -97,7 +97,8 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
             try await authorize(.viewCluster, request)
             let overview = Overview(
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
-                reservedBytes: settings.reservedByteCount, masterKeyMissing: s3.iam.isMasterKeyMissing, time: now,
+                reservedBytes: settings.reservedByteCount, masterKeyMissing: s3.iam.isMasterKeyMissing,
+                bodiesHeld: settings.heldBodyCount(), time: now,
                 history: history.points(after: Int(query) ?? 0))
             return .respond(HTTPResponse(json: overview))
         case (.GET, "api/audit"):
@@ -162,6 +163,7 @@ private struct Overview: Encodable {
     var diskFreeBytes: UInt64?
     var reservedBytes: Int
     var masterKeyMissing: Bool
+    var bodiesHeld: Int
     var time: Int
     var history: [RequestHistory.Point]
 }

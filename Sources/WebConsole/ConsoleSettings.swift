@@ -16,6 +16,8 @@ package struct ConsoleSettings: Sendable {
     let freeByteCount: @Sendable () async -> UInt64?
     /// With less than this free, writes are refused.
     package var reservedByteCount = 0
+    /// Orphaned bodies that wait for an operator's decision.
+    package var heldBodyCount: @Sendable () -> Int = { 0 }
 
     package init(s3URL: @escaping @Sendable () -> String, freeByteCount: @escaping @Sendable () async -> UInt64?) {
         (self.s3URL, self.freeByteCount) = (s3URL, freeByteCount)

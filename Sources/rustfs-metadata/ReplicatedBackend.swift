@@ -28,7 +28,9 @@ extension ReplicatedMetadataEngine: ServedEngine {
 
 extension ReplicatedMetadataEngine: ClusterAdministration {
     package func clusterStatus() async -> ClusterStatusDocument {
-        ClusterStatusDocument(await node.status(), bodies: keeper.status)
+        var document = ClusterStatusDocument(await node.status(), bodies: keeper.status)
+        document.bodies.held = heldBodyCount
+        return document
     }
 
     package func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {

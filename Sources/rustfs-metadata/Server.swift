@@ -305,8 +305,10 @@ extension Node {
         let admin = configuration.admin.address
         guard configuration.console.isEnabled else { return (try listener(service(at: admin), at: admin), nil) }
         let own = configuration.console.address
+        var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
+        settings.heldBodyCount = { backend.engine.heldBodyCount }
         let console = ConsoleService(
-            ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }, s3: backend.s3Handler,
+            settings, s3: backend.s3Handler,
             admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
         guard let own else { return (try listener(console, at: admin), nil) }
         return (try listener(service(at: admin), at: admin), try listener(console, at: own))

@@ -377,6 +377,20 @@ def test_a_single_node_without_the_master_key_is_not_well(console, own_server):
     assert "rustfs_metadata_master_key_missing 1" in requests.get(f"{own_server.admin_url}/metrics").text
 
 
+def test_orphans_that_are_held_back_are_shown(console, own_server):
+    s3 = make_client(own_server.start())
+    s3.create_bucket(Bucket="large")
+    assert own_server.stop() == 0
+    shutil.copytree(own_server.data / "metadata/kv", own_server.data / "older")
+    make_client(own_server.start()).put_object(Bucket="large", Key="k", Body=bytes(300_000))
+    assert own_server.stop() == 0
+    shutil.rmtree(own_server.data / "metadata/kv")
+    (own_server.data / "older").rename(own_server.data / "metadata/kv")
+    (own_server.data / "metadata/kv/ACCEPT").touch()
+    console.sign_in(own_server.start())
+    console.sees("This node holds back 1 orphaned file")
+
+
 def test_the_problem_of_another_member_is_named(console, own_cluster):
     cluster = own_cluster(proxied=True, **CALM).start()
     leader = cluster.wait_for_leader()

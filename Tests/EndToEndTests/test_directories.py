@@ -4,7 +4,6 @@ import os
 import shutil
 
 import pytest
-
 from support import bodies
 from support.cluster import Cluster, wait_until
 
@@ -193,6 +192,7 @@ def test_implausibly_many_orphans_are_kept_until_the_operator_gives_them_up(site
     own.start().wait_for_held(40)
     if engine == "replicated":
         wait_until(lambda: own.node.log().count("bodies were compared with the state") >= 4, 60, "the grace time is over")
+        assert own.node.status()["bodies"]["held"] == 40
     assert own.body_count() == 41
     assert [f"{own.paths['mx_path']}/SWEEP" in line for line in own.node.log().splitlines() if "level=error" in line] == [True]
     (own.paths["mx_path"] / "SWEEP").touch()

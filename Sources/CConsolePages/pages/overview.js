@@ -37,7 +37,7 @@ function allIsWell(status) {
   return note("good", `All is well. ${spare ? `The cluster goes on if ${counted(spare, "node fails", "nodes fail")}.` : "With three nodes, one may fail."}`);
 }
 
-function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, time: now}, history) {
+function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
   const guide = page => h("small", `More in docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
@@ -70,6 +70,12 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
     } else if (node.status === "lagging") {
       yield note("warning", `Node ${node.id} is behind`, h("p", "If that lasts, look at its disk and its network."), code("rustfs-admin metadata lag"));
     }
+  }
+  if (bodies_held) {
+    yield note("warning", `This node holds back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and they are too many to be left by failed uploads. Check whether objects are missing."), guide("lose-a-disk"));
+  }
+  if (status?.store?.rebuilds) {
+    yield note("warning", "This node has rebuilt a damaged store from another node", h("p", "Look for the cause in its log, and check its disk."), guide("damaged-store"));
   }
   if (status?.bodies.damaged_blocks) {
     const {damaged_blocks, repaired_blocks} = status.bodies;
