@@ -1,3 +1,4 @@
+import LogTestKit
 import NIOHTTP1
 import ReplicaCore
 import Testing

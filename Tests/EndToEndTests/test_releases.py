@@ -4,7 +4,6 @@ import json
 import subprocess
 
 import pytest
-
 from releases import ARCHIVES, KINDS, configure
 from releases.contents import changes, describe
 from support import backups

@@ -4,7 +4,6 @@ import os
 import subprocess
 
 import pytest
-
 from support.cluster import Cluster, wait_until
 from support.disk import SmallDisk
 from support.light import LightClient

@@ -7,11 +7,12 @@ import sys
 import tempfile
 from typing import Any
 
-from releases import ARCHIVES, KINDS, configure, has_users
-from releases.contents import changes, describe, s3_client
 from support.backups import create
 from support.clients import make_client
 from support.cluster import Node, wait_until
+
+from releases import ARCHIVES, KINDS, configure, has_users
+from releases.contents import changes, describe, s3_client
 
 
 def content(name: str, size: int) -> bytes:

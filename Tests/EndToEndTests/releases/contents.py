@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any
 
 from botocore.exceptions import ClientError
-
 from support.clients import make_client
 from support.cluster import Node
 
