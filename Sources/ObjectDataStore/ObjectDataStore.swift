@@ -31,7 +31,7 @@ package final class ObjectDataStore: Sendable {
     ///   - root: an absolute path, this store's alone. The caller holds the data directory's lock.
     ///   - node: becomes part of each id, so that ids of different nodes differ.
     ///   - threads: running, and running until after `close`. The store does not stop it.
-    ///   - beginning: the upper 32 of the 48 bits that count starts, for a store that is new; tests give it, so that ids repeat.
+    ///   - beginning: the upper 32 of the 48 bits that tell starts apart; tests give it, so that ids repeat.
     /// - Throws: `.damaged` if the start counter is unreadable (going on could use ids twice), `.noSpace`, `.failed`.
     package init(
         root: String, fileSystem: any FileSystem, node: UInt16, threads: NIOThreadPool, logger: Logger,

@@ -1,22 +1,20 @@
 import FileSystem
 
-/// Counts how often a store was opened, so that no id is ever used twice. A new store begins anywhere, and not at 1: a directory that was
-/// wiped would otherwise give the ids of its former bodies again, which other nodes may still know.
+/// Counts how often a store was opened, so that no id is ever used twice. The upper bits are drawn anew at each start: a directory that
+/// was wiped, or put back from a copy, would otherwise repeat ids, and its new bodies would overwrite the old ones on the other nodes.
 ///
 ///     0        8          16       20
 ///     │ RFSMSTRT │ count (LE) │ CRC32C │
 package struct StartCounter {
     package static let magic = Array("RFSMSTRT".utf8)
     package static let byteCount = 20
-    /// Bits of an id's origin.
-    static let countMax: UInt64 = 1 << 48 - 1
 
-    /// Bits of the count that are for a store's starts; those above them are where a new store begins.
+    /// Of the 48 bits that an id's origin has for it, so many count the starts, and wrap around.
     static let startBitCount: UInt64 = 16
 
     let layout: StoreLayout
     let fileSystem: any FileSystem
-    /// Where a new store begins: at random, but in tests.
+    /// The upper bits: random, except in tests.
     let beginning: UInt32
 
     /// Makes the store's directories, and the next count durable, which it returns.
@@ -26,8 +24,7 @@ package struct StartCounter {
         } catch {
             throw ObjectDataStoreError(error)
         }
-        let next = try read() + 1
-        guard next <= Self.countMax else { throw damaged("the count of starts is used up") }
+        let next = UInt64(beginning) << Self.startBitCount | (try read() &+ 1) & (1 << Self.startBitCount - 1)
         do throws(FileSystemError) {
             try fileSystem.replaceFile(layout.start, in: layout.root, with: Self.encode(next))
             try fileSystem.makeDirectories(layout.temporaryDirectory)
@@ -37,7 +34,7 @@ package struct StartCounter {
         return next
     }
 
-    /// The last start's count; in a new store what the first one follows.
+    /// The last start's count; 0 in a new store.
     private func read() throws(ObjectDataStoreError) -> UInt64 {
         let bytes: [UInt8]
         do throws(FileSystemError) {
@@ -45,7 +42,7 @@ package struct StartCounter {
         } catch {
             guard error.code == .notFound else { throw ObjectDataStoreError(error) }
             try ensureEmpty()
-            return UInt64(beginning) << Self.startBitCount
+            return 0
         }
         guard bytes.count == Self.byteCount, bytes.starts(with: Self.magic),
             bytes == Self.encode(bytes.uint64(at: Self.magic.count))

@@ -118,6 +118,24 @@ def test_a_copy_of_a_running_node_is_older_once_it_has_stopped(site, tmp_path, e
     own.refuses("mx_path", "is older")
 
 
+def test_an_accepted_old_copy_of_the_bodies_does_not_overwrite_newer_ones(own_cluster, tmp_path):
+    cluster = own_cluster().start()
+    node = cluster.nodes[0]
+    directory = node.data / "metadata/mx"
+    assert node.client().request("PUT", "/photos").status == 200
+    assert node.stop() == 0
+    copy = shutil.copytree(directory, tmp_path / "copy")
+    cluster.wait_until_ready(nodes=[node.start()])
+    assert bodies.put(node, "/photos/first", BODY).status == 200
+    assert node.stop() == 0
+    shutil.rmtree(directory)
+    shutil.copytree(copy, directory)
+    (directory / "ACCEPT").touch()
+    cluster.wait_until_ready(nodes=[node.start()])
+    assert bodies.put(node, "/photos/second", bytes(len(BODY))).status == 200
+    assert [bodies.get(each, "/photos/first").body == BODY for each in cluster.nodes] == [True] * 3
+
+
 def test_directories_can_be_moved_and_a_single_node_becomes_a_replica(site):
     own = site().put("first")
     for engine in ("local", "replicated", "replicated"):

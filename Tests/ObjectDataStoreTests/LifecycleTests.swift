@@ -29,12 +29,13 @@ import Testing
         }
     }
 
-    @Test("A new store begins where it is told, and goes on from there", arguments: [0, 1, 0xdead_beef, .max] as [UInt32])
+    @Test("Each start takes the upper bits that it is given, and counts on", arguments: [0, 1, 0xdead_beef, .max] as [UInt32])
     func beginning(beginning: UInt32) async throws {
         try await StoreFixture.run { fixture in
             for start in 1...3 as ClosedRange<UInt64> {
-                let store = try fixture.open(beginning: start == 1 ? beginning : 17)
-                #expect(store.origin == 7 << 48 | UInt64(beginning) << 16 | start)
+                let upper = start == 1 ? beginning : 17
+                let store = try fixture.open(beginning: upper)
+                #expect(store.origin == 7 << 48 | UInt64(upper) << 16 | start)
             }
         }
     }
