@@ -1,5 +1,6 @@
 import CRocksDB
 import CRocksDBLogger
+import Glibc
 
 extension RocksDBDatabase {
     /// Commits the writes atomically. The caller excludes other writers.
@@ -53,11 +54,26 @@ extension RocksDBDatabase {
     func createCheckpoint(at target: String) throws(KeyValueStoreError) {
         // RocksDB flushes first if its log has this size. Without a log it must not, and the files of any moment are one state.
         let logByteCountForFlush: UInt64 = usesWriteAheadLog ? 0 : .max
+        try awaitRoomInLevelZero()
         if !usesWriteAheadLog, access == .all { try flush() }
         let checkpoint = try unsafe checkingRocksDB(path: path) { unsafe rocksdb_checkpoint_object_create(handle, $0) }
         defer { unsafe rocksdb_checkpoint_object_destroy(checkpoint) }
         try unsafe checkingRocksDB(path: target) {
             unsafe rocksdb_checkpoint_create(checkpoint, target, logByteCountForFlush, $0)
+        }
+    }
+
+    /// With 19 tables in level 0, RocksDB lets a flush wait for a compaction. On a full disk that may be put off for ever, and a server that
+    /// is told to stop would wait with it.
+    private func awaitRoomInLevelZero() throws(KeyValueStoreError) {
+        let (tableCountMax, deadline) = (16, ContinuousClock.now + .seconds(20))
+        let indices = unsafe families.indices
+        while indices.contains(where: { files(ofFamily: $0).tables.count(where: { $0.level == 0 }) > tableCountMax }) {
+            guard !isClosed else { throw .storeIsClosed }
+            guard ContinuousClock.now < deadline else {
+                throw KeyValueStoreError(.noSpace, "the store at \(path) waits for a compaction, which may lack space on the disk")
+            }
+            usleep(100_000)
         }
     }
 }
