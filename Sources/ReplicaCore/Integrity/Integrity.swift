@@ -145,10 +145,11 @@ package struct Integrity: Sendable {
     /// Another node that has not said that its store is damaged.
     private func isSource(_ node: NodeID, _ local: LocalNode) -> Bool { node != local.id && !peers.damaged.contains(node) }
 
-    /// Applying stops, so that a snapshot of the leader is not outdated when it arrives. It goes on when there has been no such leader for
-    /// a while: this node may have the only log that can be elected, and may not campaign before it has applied a change of members.
+    /// Applying stops, so that a snapshot of the leader is not outdated when it arrives. It goes on for a change of members, without
+    /// which this node might neither know the next leader nor be able to campaign, and when there has been no such leader for a while.
     private mutating func awaitsSnapshot(_ local: LocalNode) -> Bool {
         guard local.store.isWithheld, !isReplaced, !local.isLeader, local.version >= .deepVerification else { return false }
+        guard !local.core.hasUnappliedChange else { return false }
         if let leader = local.core.leader, isSource(leader, local) { hadSourceAt = local.now }
         return local.now.milliseconds(since: hadSourceAt) < local.settings.membership.stepMilliseconds
     }

@@ -140,6 +140,21 @@ struct IntegrityTests {
         #expect(damaged.machine?.appliedIndex == applied)
     }
 
+    @Test("A node that waits for its snapshot still learns of changes of members")
+    func membersChange() throws {
+        let cluster = try TestCluster.filled(5)
+        let (leader, damaged, removed) = (try #require(cluster.leader), cluster.followers[0], cluster.followers[1])
+        cluster.loses = { if case .snapshotChunk = $0.message { true } else { false } }
+        try damaged.loseRecord()
+        try restart(damaged, cluster)
+        try cluster.run { damaged.replica?.receivedShare != nil }
+        _ = cluster.command(.remove(removed.node, isForced: false), on: leader)
+        try cluster.run { damaged.replica?.local.core.configuration.voters.count == 4 }
+        removed.crash()
+        cluster.loses = { _ in false }
+        try expectRepaired(cluster)
+    }
+
     @Test("A leader finds its own damage before it would pass it on, and the one sound member repairs both")
     func twoDamaged() throws {
         let cluster = try TestCluster.filled(3)
