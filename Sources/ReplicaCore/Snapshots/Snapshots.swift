@@ -199,6 +199,8 @@ struct Snapshots: Sendable {
     /// cut.
     private mutating func compactIfPossible(_ local: inout LocalNode) {
         guard isCompactionDue, transfers.areOver, let newest else { return }
+        // The core may have asked for a transfer in this very turn.
+        guard !local.isLeader || !local.core.peers.contains(where: { $0.state == .snapshot }) else { return }
         isCompactionDue = false
         let floor = compactionFloor(newest.id.index, local)
         guard floor > local.core.baseIndex, local.core.term(at: floor) != nil else { return }
