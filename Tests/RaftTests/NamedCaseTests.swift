@@ -86,7 +86,8 @@ struct NamedCaseTests {
         try lab.act(2) {
             try $0.step(
                 Message(
-                    from: NodeID(1), to: NodeID(2), term: Term(2), .readIndexResponse(position: earlier, index: Lab.start)))
+                    from: NodeID(1), to: NodeID(2), term: Term(2), .readIndexResponse(position: earlier, index: Lab.start.next))
+            )
         }
         #expect(lab.reads(2).isEmpty)
     }

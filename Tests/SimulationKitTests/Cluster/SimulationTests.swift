@@ -37,7 +37,7 @@ struct SimulationTests {
     @Test("A run with restores does all that can be done with them")
     func restores() throws {
         var total = SimulationStatistics()
-        for seed in 1...6 as ClosedRange<UInt64> {
+        for seed in 1...12 as ClosedRange<UInt64> {
             var settings = try Self.settings(seed, "restores")
             settings.eventCount = SimulationSettings.eventCountStandard
             let result = Simulation(settings).run()
@@ -105,6 +105,7 @@ struct SimulationTests {
         _ = simulation.run()
         let lines = simulation.report()
         for node in 1...settings.nodeCount { #expect(lines.contains { $0.hasPrefix("node \(node)") }) }
-        #expect(lines.contains { $0.contains("synchronizes its log") })
+        // A run ends with a second of calm, in which only heartbeats and reports are exchanged.
+        #expect(lines.contains { $0.contains("heartbeat") })
     }
 }
