@@ -187,7 +187,7 @@ extension PeerTransport {
 
     func refused(_ connection: OutgoingConnection, by node: UInt64, _ reason: PeerRefusal) {
         counts.refusals += 1
-        remember("the node there refuses this one (\(reason))", of: connection)
+        remember(reason.explanation, of: connection)
         if logGate.opens(for: "refused: \(reason)", .node(node), quiet: nil) {
             logger.warning(
                 "a peer refuses this node",
@@ -228,6 +228,18 @@ extension PeerTransport {
             retry(route)
         } else {
             route.abandon()
+        }
+    }
+}
+
+extension PeerRefusal {
+    /// For the status of the node that was refused.
+    fileprivate var explanation: String {
+        switch self {
+        case .wrongIncarnation: "the node there knows another disk under this node's id. If that one is lost, replace this node"
+        case .notThisIncarnation: "the node there does not have the member's disk"
+        case .wrongCluster, .notThisNode, .noCommonVersion, .unknownNode, .removed, .other:
+            "the node there refuses this one (\(self))"
         }
     }
 }

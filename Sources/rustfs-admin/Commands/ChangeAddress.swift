@@ -18,6 +18,7 @@ struct ChangeAddress: AdminCommand {
         try await command(
             client, .PUT, "/metadata/nodes/\(id.rawValue)/address",
             body: AdminJSON.encode(AddressRequest(address: address.text)), seconds: seconds(),
-            sentence: "Node \(id.rawValue) is reached at \(address.text).")
+            sentence:
+                "The others now look for node \(id.rawValue) at \(address.text). Restart it there, if it has not moved yet.")
     }
 }
