@@ -22,7 +22,10 @@ extension BodyKeeper {
             } catch is CancellationError {
                 return
             } catch {
-                logger.error("the scrub of bodies was interrupted", metadata: ["error": "\(error)"])
+                // A store that is withheld has been reported already.
+                if (error as? MetadataError)?.code != .unavailable {
+                    logger.error("the scrub of bodies was interrupted", metadata: ["error": "\(error)"])
+                }
                 try? await Task.sleep(for: .milliseconds(Self.idleMilliseconds))
             }
         }

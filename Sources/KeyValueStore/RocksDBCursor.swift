@@ -137,7 +137,7 @@ import CRocksDB
         position = .unpositioned
         var message: UnsafeMutablePointer<CChar>?
         unsafe rocksdb_iter_get_error(iterator, &message)
-        if let message = unsafe message { throw unsafe takeRocksDBError(message, path: database.path) }
+        if let message = unsafe message { throw unsafe database.takeReadError(message) }
         position = end
     }
 }

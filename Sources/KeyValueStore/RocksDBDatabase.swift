@@ -27,6 +27,7 @@ import Synchronization
     let writer = Mutex(Writer())
     /// Called when the files are no longer in use.
     private let onClosed: (@Sendable () -> Void)?
+    private let onCorruption: (@Sendable (KeyValueStoreError) -> Void)?
     private let native: RocksDBNativeOptions
     private let closed = Atomic(false)
 
@@ -56,8 +57,16 @@ import Synchronization
         self.usesWriteAheadLog = options.usesWriteAheadLog
         self.access = access
         self.onClosed = onClosed
+        onCorruption = options.onCorruption
         self.native = native
         if isNew, access == .all { try RocksDBDirectory.syncParent(of: path) }
+    }
+
+    /// Frees the message.
+    func takeReadError(_ message: UnsafeMutablePointer<CChar>) -> KeyValueStoreError {
+        let error = unsafe takeRocksDBError(message, path: path)
+        if error.code == .corruption { onCorruption?(error) }
+        return error
     }
 
     deinit {

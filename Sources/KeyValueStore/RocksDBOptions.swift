@@ -35,6 +35,8 @@ package struct RocksDBOptions: Sendable {
     /// Takes what RocksDB complains of: warnings and worse. Called on any thread, RocksDB's own among them, by several at once, and
     /// sometimes with its locks held: it must not block for long, nor use the store. Nil: nothing does. There is no log file.
     package var log: (@Sendable (RocksDBLogLine) -> Void)?
+    /// Called when a read meets a damaged file, on the reader's thread. It must not block.
+    package var onCorruption: (@Sendable (KeyValueStoreError) -> Void)?
 
     package init() {}
 

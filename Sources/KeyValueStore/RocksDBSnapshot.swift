@@ -44,7 +44,7 @@ import CRocksDB
         let pinned = unsafe key.withCBytes { start, count in
             unsafe rocksdb_get_pinned_cf(database.handle, options, familyHandle, start, count, &message)
         }
-        if let message = unsafe message { throw unsafe takeRocksDBError(message, path: database.path) }
+        if let message = unsafe message { throw unsafe database.takeReadError(message) }
         guard let pinned = unsafe pinned else { return false }
         defer { unsafe rocksdb_pinnableslice_destroy(pinned) }
         var count = 0

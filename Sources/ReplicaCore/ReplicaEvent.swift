@@ -50,6 +50,8 @@ package enum ReplicaEvent: Sendable {
     // The store's integrity.
     /// Answers `checkStore` of that number.
     case storeChecked(UInt64, StoreCheck.Outcome)
+    /// A read or a snapshot has met a damaged file of the store.
+    case storeCorrupt(detail: String)
     /// An operator wants all members to check their stores at or after that entry. It is repeated for as long as the operator waits.
     case checkStores(LogIndex)
     /// Before any other event.

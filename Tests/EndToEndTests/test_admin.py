@@ -357,7 +357,7 @@ BAD_REQUESTS = [
     ("PUT", "/metadata/nodes/77/address", b'{"address":"127.0.0.1:1"}', 404), ("PUT", "/metadata/nodes/3/address", b"{}", 400),
     ("POST", "/metadata/leadership", b'{"to":77}', 404), ("POST", "/metadata/leadership", b'{"to":"1"}', 400),
     ("PUT", "/metadata/leadership", b'{"to":1}', 405), ("POST", "/metadata/nodes/3/promote", b"{}", 404),
-    ("POST", "/metadata/verify?timeout_ms=never", b"{}", 400), ("POST", "/metadata/verify", b'{"deep":true}', 400), ("PUT", "/metadata/verify", None, 405),
+    ("POST", "/metadata/verify?timeout_ms=never", b"{}", 400), ("POST", "/metadata/verify", b'{"shallow":true}', 400), ("PUT", "/metadata/verify", None, 405),
 ]
 
 

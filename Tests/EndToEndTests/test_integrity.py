@@ -1,5 +1,6 @@
 """Replicas whose records are damaged, or whose history is not the cluster's. RocksDB's own `ldb` does the damage."""
 
+import os
 import shutil
 import subprocess
 
@@ -78,6 +79,28 @@ def test_only_a_deep_verification_sees_a_lost_record_in_the_leader(own_cluster):
     assert [line.split()[-1] for line in run.out.splitlines()[-3:]] == ["damaged", "sound", "sound"], run
     wait_until(lambda: rebuilds(node) == 1, 60, node.log)
     assert_whole(cluster)
+
+
+@pytest.mark.parametrize("finder", ["verify", "read"])
+def test_rot_in_a_file_of_a_running_node_is_found_and_repaired(own_cluster, finder):
+    cluster = filled(own_cluster(replication={"bodies": "{scrub_period: 0}"}))
+    node, body = cluster.nodes[0], os.urandom(100_000)
+    put(node, "/kept/blob", body)
+    assert node.stop() == 0
+    cluster.wait_until_ready(nodes=[node.start()])
+    if finder == "verify":
+        assert get(node, "/kept/blob").body == body, "it is in the cache now"
+    (blob,) = (node.data / "metadata/kv").glob("*.blob")
+    with open(blob, "r+b") as file:
+        file.seek(50_000)
+        file.write(bytes(64))
+    if finder == "verify":
+        assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 1
+    else:
+        assert get(node, "/kept/blob").status >= 500
+    wait_until(lambda: rebuilds(node) == 1, 60, node.log)
+    assert_whole(cluster)
+    assert get(node, "/kept/blob").body == body
 
 
 def test_a_damaged_node_that_reaches_no_peer_serves_nothing(own_cluster):

@@ -64,6 +64,14 @@ package struct Integrity: Sendable {
         (checkedAt, isReplaced) = (local.now, false)
     }
 
+    /// A checksum of the store has failed, which is as good as a check's verdict.
+    mutating func met(_ damage: String, _ local: inout LocalNode) {
+        guard local.store.damage == nil else { return }
+        (running, checkedAt) = (nil, local.now)
+        (soundAt, damagedAt, hadSourceAt) = (.zero, local.applied, local.now)
+        set(damage, &local)
+    }
+
     /// A snapshot, or the restore of a backup, has replaced the store.
     mutating func storeReplaced(_ local: inout LocalNode) {
         (running, checkedAt, failedAt, soundAt) = (nil, nil, nil, .zero)
@@ -110,7 +118,8 @@ package struct Integrity: Sendable {
             return
         }
         lastNumber += 1
-        let check = StoreCheck(number: lastNumber, isPaced: isPaced)
+        let check = StoreCheck(
+            number: lastNumber, isPaced: isPaced, isOfFreshStore: checkedAt == nil && (isPaced || local.store.damage != nil))
         running = (check, local.applied)
         local.effects.append(.checkStore(check))
     }

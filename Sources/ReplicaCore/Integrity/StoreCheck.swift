@@ -13,6 +13,8 @@ package struct StoreCheck: Hashable, Sendable {
     package var number: UInt64
     /// Nobody waits for it, so it leaves most of the disk and the processor to requests.
     package var isPaced: Bool
+    /// The store has just been opened, so that its cache cannot hide damage on the disk.
+    package var isOfFreshStore: Bool
 }
 
 extension StoreCheck.Outcome {

@@ -105,6 +105,7 @@ package struct Replica: Sendable {
             membership.advance(&local)
         case .freeSpace(let byteCount): local.freeByteCount = byteCount
         case .storeChecked(let number, let outcome): integrity.checked(number, outcome, &local)
+        case .storeCorrupt(let detail): integrity.met(detail, &local)
         case .checkStores(let index): integrity.askAll(toCheckAt: index, local)
         case .recalled(.damaged(let damage)): integrity.recall(damage, &local)
         case .recalled(.diverged(let detail)): stop(.diverged(detail))
@@ -339,7 +340,8 @@ package struct Replica: Sendable {
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
-            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .checkStores, .recalled, .wallClock, .observed,
+            .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
+            .wallClock, .observed,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -79,6 +79,7 @@ extension RaftNode {
     ) throws -> OpenedNode {
         var options = configuration.store
         if options.log == nil { options.log(to: configuration.logger) }
+        options.onCorruption = { relay.post(.event(.storeCorrupt(detail: $0.description))) }
         let storage = try failing(RaftNodeError.state) { () throws(StateStorageError) in
             try StateStorage(paths: configuration.statePaths, options: options, fileSystem: configuration.fileSystem)
         }

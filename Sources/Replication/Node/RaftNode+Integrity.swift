@@ -57,7 +57,9 @@ extension RaftNode {
     // MARK: Effects
 
     func checkStore(_ check: StoreCheck) {
-        storeChecks.run(check, of: { [applier] in applier.store }) { [self] in post(.event(.storeChecked(check.number, $0))) }
+        storeChecks.run(check, of: { [applier] in applier.store }, in: storage) { [self] in
+            post(.event(.storeChecked(check.number, $0)))
+        }
     }
 
     func take(_ health: StoreHealth) {

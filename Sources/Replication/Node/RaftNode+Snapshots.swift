@@ -23,7 +23,10 @@ extension RaftNode {
                     "A snapshot was taken",
                     metadata: ["index": "\(description.id.index.rawValue)", "bytes": "\(description.byteCount)"])
                 post(.event(.snapshotTaken(description)))
-            } catch { post(.event(.snapshotFailed(detail: "\(error)"))) }
+            } catch {
+                post(.event(.snapshotFailed(detail: "\(error)")))
+                if case .damaged = error { post(.event(.storeCorrupt(detail: "\(error)"))) }
+            }
         }
     }
 
