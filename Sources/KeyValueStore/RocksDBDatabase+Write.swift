@@ -71,7 +71,7 @@ extension RocksDBDatabase {
         while indices.contains(where: { files(ofFamily: $0).tables.count(where: { $0.level == 0 }) > tableCountMax }) {
             guard !isClosed else { throw .storeIsClosed }
             guard ContinuousClock.now < deadline else {
-                throw KeyValueStoreError(.noSpace, "the store at \(path) waits for a compaction, which may lack space on the disk")
+                throw KeyValueStoreError(.noSpace, "the store at \(path) waits for space to compact its files")
             }
             usleep(100_000)
         }
