@@ -1,19 +1,6 @@
 package import KeyValueStore
 package import StoredBodies
 
-/// A version, or a part of an unfinished upload, that needs a stored body which is gone.
-package struct LostObject: Hashable, Sendable {
-    package enum Kind: Hashable, Sendable {
-        case version(VersionID)
-        case part(UploadID, number: UInt16)
-    }
-
-    package let bucket: String
-    package let key: ObjectKey
-    package let kind: Kind
-    package let size: UInt64
-}
-
 /// Giving up objects whose bodies are lost. This is for the copy of a state that is being backed up or restored, never for a live one:
 /// it is no operation, takes no index, and does not appear in the change feed.
 extension MetadataStateMachine {

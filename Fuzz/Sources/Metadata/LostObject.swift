@@ -1,0 +1,1 @@
+../../../Sources/Metadata/LostObject.swift

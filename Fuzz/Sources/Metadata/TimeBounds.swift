@@ -1,0 +1,1 @@
+../../../Sources/Metadata/Engine/TimeBounds.swift
