@@ -63,7 +63,7 @@ let package = Package(
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]
         ),
-        .target(name: "Configuration", dependencies: ["Addresses", .product(name: "Yams", package: "Yams")]),
+        .target(name: "ServerSettings", dependencies: ["Addresses", .product(name: "Yams", package: "Yams")]),
         .target(
             name: "HTTPServer",
             dependencies: [
@@ -253,7 +253,7 @@ let package = Package(
             name: "rustfs-metadata",
             dependencies: [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
-                "Configuration", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
+                "ServerSettings", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
                 "Migration", "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", "WebConsole",
                 nioCore,
@@ -432,7 +432,7 @@ let package = Package(
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]
         ),
-        .testTarget(name: "ConfigurationTests", dependencies: ["Addresses", "Configuration"]),
+        .testTarget(name: "ServerSettingsTests", dependencies: ["Addresses", "ServerSettings"]),
         .testTarget(
             name: "TelemetryTests",
             dependencies: [

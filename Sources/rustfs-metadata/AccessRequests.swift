@@ -1,6 +1,6 @@
 import AdminAPI
 import AdminDocuments
-import Configuration
+import ServerSettings
 import Foundation
 import IAM
 import Metadata

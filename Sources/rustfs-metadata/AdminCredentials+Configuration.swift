@@ -1,6 +1,6 @@
 import Addresses
 import AdminAPI
-import Configuration
+import ServerSettings
 import Foundation
 import Logging
 import NIOPosix

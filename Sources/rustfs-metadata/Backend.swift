@@ -1,7 +1,7 @@
 import AdminAPI
 import Backup
 import AdminDocuments
-import Configuration
+import ServerSettings
 import HTTPServer
 import KeyValueStore
 import Logging

@@ -1,6 +1,6 @@
 import AdminAPI
 import AdminDocuments
-import Configuration
+import ServerSettings
 import IAM
 import Logging
 import Metadata

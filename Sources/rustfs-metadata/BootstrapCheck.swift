@@ -1,5 +1,5 @@
 import AccessPolicy
-import Configuration
+import ServerSettings
 import IAM
 import S3API
 

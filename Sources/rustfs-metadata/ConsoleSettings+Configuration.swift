@@ -1,5 +1,5 @@
 import Addresses
-import Configuration
+import ServerSettings
 import FileSystem
 import Logging
 import NIOPosix

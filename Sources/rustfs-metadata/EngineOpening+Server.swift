@@ -1,5 +1,5 @@
 import BodyReplication
-import Configuration
+import ServerSettings
 import FileSystem
 import Foundation
 import Logging

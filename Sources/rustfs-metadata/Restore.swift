@@ -1,7 +1,7 @@
 import AdminDocuments
 import ArgumentParser
 import Backup
-import Configuration
+import ServerSettings
 import Foundation
 import Logging
 import RustFSMetadata

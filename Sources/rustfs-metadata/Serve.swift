@@ -1,6 +1,6 @@
 import ArgumentParser
 import AdminDocuments
-import Configuration
+import ServerSettings
 import Foundation
 import Logging
 import Metrics

@@ -1,7 +1,7 @@
 import Addresses
 import AdminAPI
 import AdminDocuments
-import Configuration
+import ServerSettings
 import Foundation
 import GRPCServer
 import HTTPServer

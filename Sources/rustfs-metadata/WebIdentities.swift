@@ -1,4 +1,4 @@
-import Configuration
+import ServerSettings
 import IAM
 import Logging
 import OpenID

@@ -23,7 +23,7 @@ struct ModuleTests {
         "Telemetry": [],
         "TextFormats": [],
         "WebRequests": ["Addresses", "NameLookup"],
-        "Configuration": ["Addresses"],
+        "ServerSettings": ["Addresses"],
         "GRPCServer": ["HTTPServer"],
         "HTTPServer": ["Addresses"],
         "KeyValueStore": ["CRocksDB", "CRocksDBLogger"],
@@ -67,7 +67,7 @@ struct ModuleTests {
         "rustfs-simulate": ["SimulationKit"],
         "rustfs-metadata": [
             "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
-            "Configuration",
+            "ServerSettings",
             "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI", "Notifications",
             "Migration", "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API",
             "Telemetry",

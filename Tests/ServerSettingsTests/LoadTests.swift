@@ -1,5 +1,5 @@
 import Addresses
-import Configuration
+import ServerSettings
 import Foundation
 import Testing
 

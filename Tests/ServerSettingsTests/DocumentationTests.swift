@@ -1,4 +1,4 @@
-import Configuration
+import ServerSettings
 import Foundation
 import Testing
 

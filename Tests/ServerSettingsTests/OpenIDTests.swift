@@ -1,5 +1,5 @@
 import Addresses
-import Configuration
+import ServerSettings
 import Testing
 
 @Suite("Identity providers stand in the configuration")
