@@ -37,6 +37,8 @@ package protocol MetadataEngine: Sendable {
     var accessRecords: AccessRecords { get }
     /// That of the newest state that is here (`AccessRecords.stateID`): for who keeps things by their position in the log.
     var stateID: UInt64 { get }
+    /// False while a member of the cluster may run a release that lacks it. Never suspends nor blocks.
+    func canStore(_ feature: StoredFeature) -> Bool
 
     // MARK: Objects
 

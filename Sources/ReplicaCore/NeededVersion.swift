@@ -51,3 +51,12 @@ extension BucketDocumentKind {
         }
     }
 }
+
+extension StoredFeature {
+    package var neededVersion: ClusterVersion {
+        switch self {
+        case .moreChecksums: .moreChecksums
+        case .widerPolicies: .widerPolicies
+        }
+    }
+}

@@ -74,6 +74,9 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let boundedTime = ClusterVersion(9)
     /// Members compute their digests anew from their records when the leader asks, and a damaged one is sent a snapshot.
     package static let deepVerification = ClusterVersion(9)
+    /// See `StoredFeature`.
+    package static let moreChecksums = ClusterVersion(9)
+    package static let widerPolicies = ClusterVersion(9)
     /// What this build knows.
     package static let newest = ClusterVersion(9)
 

@@ -124,6 +124,8 @@ package final class LocalMetadataEngine: CoordinatedEngine {
 
     package var time: TimeBounds { TimeBounds(clock: clock()) }
 
+    package func canStore(_ feature: StoredFeature) -> Bool { true }
+
     // MARK: Bodies
 
     package func makeBodyWriter() async throws(MetadataError) -> LocalObjectBodyWriter {

@@ -118,6 +118,8 @@ extension ReadThroughEngine {
 
     package var stateID: UInt64 { base.stateID }
 
+    package func canStore(_ feature: StoredFeature) -> Bool { base.canStore(feature) }
+
     package func mustWait(toRead options: ReadOptions) throws(MetadataError) -> Bool { try base.mustWait(toRead: options) }
 
     package func awaitRead(_ options: ReadOptions, completion: @escaping @Sendable (Result<ReadOptions, MetadataError>) -> Void)

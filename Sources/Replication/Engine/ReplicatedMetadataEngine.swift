@@ -172,6 +172,8 @@ package final class ReplicatedMetadataEngine: CoordinatedEngine {
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
     package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
 
+    package func canStore(_ feature: StoredFeature) -> Bool { node.clusterVersion >= feature.neededVersion }
+
     // MARK: Writes
 
     package func write(

@@ -160,6 +160,8 @@ final class MemoryEngine: MetadataEngine {
     var accessRecords: AccessRecords { state.withLock { $0.access } }
     var stateID: UInt64 { state.withLock { $0.access.stateID } }
 
+    func canStore(_ feature: StoredFeature) -> Bool { true }
+
     // MARK: Objects
 
     func putObject(

@@ -43,6 +43,7 @@ struct UnavailableEngine: MetadataEngine {
     func changeAccess(_ request: ChangeAccess) async throws(MetadataError) { throw error }
     var accessRecords: AccessRecords { AccessRecords() }
     var stateID: UInt64 { 0 }
+    func canStore(_ feature: StoredFeature) -> Bool { true }
     func setObjectTagging(_ request: SetObjectTagging) async throws(MetadataError) -> PutObjectResult { throw error }
     func commit(_ changes: [MetadataChange]) async throws(MetadataError) -> TransactionOutcome { throw error }
     func listChanges(_ request: ListChanges) async throws(MetadataError) -> ListChangesPage { throw error }
