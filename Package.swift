@@ -32,6 +32,7 @@ let package = Package(
         .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
         .target(name: "CRocksDBLogger"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
+        .target(name: "ConnectionFailures", dependencies: [nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
         .target(name: "FileSystem"),
         .target(name: "IAM", dependencies: ["AccessPolicy"]),
         .target(name: "NameLookup", dependencies: [nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
@@ -58,7 +59,7 @@ let package = Package(
         .target(
             name: "WebRequests",
             dependencies: [
-                "Addresses", "NameLookup", nioCore,
+                "Addresses", "ConnectionFailures", "NameLookup", nioCore,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -127,7 +128,7 @@ let package = Package(
         .target(
             name: "PeerTransport",
             dependencies: [
-                "Addresses", "Checksum", "NameLookup", "Telemetry", nioCore,
+                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "Telemetry", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Crypto", package: "swift-crypto"),
@@ -243,10 +244,9 @@ let package = Package(
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
-                "Addresses", "AdminDocuments", "Backup", "Migration", nioCore,
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ]
@@ -323,6 +323,7 @@ let package = Package(
         .testTarget(name: "AccessPolicyTests", dependencies: ["AccessPolicy", "RandomTestKit"]),
         .testTarget(name: "AddressesTests", dependencies: ["Addresses", nioCore]),
         .testTarget(name: "ChecksumTests", dependencies: ["Checksum"]),
+        .testTarget(name: "ConnectionFailuresTests", dependencies: ["ConnectionFailures", nioCore]),
         .testTarget(name: "FileSystemTests", dependencies: ["FileSystem", "FileSystemTestKit"]),
         .testTarget(name: "IAMTests", dependencies: ["AccessPolicy", "IAM"]),
         .testTarget(
@@ -429,7 +430,7 @@ let package = Package(
         .testTarget(
             name: "WebRequestsTests",
             dependencies: [
-                "Addresses", "WebRequests", nioCore,
+                "Addresses", "ConnectionFailures", "NameLookup", "WebRequests", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]

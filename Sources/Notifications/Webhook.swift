@@ -3,7 +3,7 @@ import Crypto
 import Foundation
 import WebRequests
 
-/// A target that is asked by HTTP: each message is the body of a POST, and taken if the answer is a 2xx.
+/// A target that is asked by HTTP: each message is the body of a POST, and taken if the answer is a 2xx, whatever its body.
 package struct Webhook: EventTarget {
     package let arn: String
     package let name: String
@@ -32,9 +32,9 @@ package struct Webhook: EventTarget {
         }
         request.body = message
         (request.authorityFile, request.secondsMax) = (authorityFile, secondsMax)
-        let answer: WebRequest.Answer
-        do throws(WebRequest.Failure) { answer = try await request.send() } catch { throw DeliveryProblem(error.description) }
-        guard (200..<300).contains(answer.status) else { throw DeliveryProblem("it answers \(answer.status)") }
+        let status: Int
+        do throws(WebFailure) { status = try await request.sendForStatus() } catch { throw DeliveryProblem(error.description) }
+        guard (200..<300).contains(status) else { throw DeliveryProblem("it answers \(status)") }
     }
 
     /// The value of `X-Rustfs-Signature`. The time is signed with the message, so that a receiver can refuse old ones.

@@ -31,7 +31,7 @@ package struct HTTPDocuments: DocumentSource {
         request.authorityFile = authorityFile
         (request.secondsMax, request.byteCountMax) = (secondsMax, byteCountMax)
         let answer: WebRequest.Answer
-        do throws(WebRequest.Failure) { answer = try await request.send() } catch {
+        do throws(WebFailure) { answer = try await request.send() } catch {
             throw DocumentProblem("\(url) cannot be fetched: \(error)")
         }
         guard answer.status == 200 else { throw DocumentProblem("\(url) answers \(answer.status)") }

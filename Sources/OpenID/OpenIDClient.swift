@@ -54,7 +54,7 @@ package struct OpenIDClient: Sendable {
         ])
         request.body = Array(form.utf8)
         let answer: WebRequest.Answer
-        do throws(WebRequest.Failure) { answer = try await request.send() } catch { throw .noToken(error.description) }
+        do throws(WebFailure) { answer = try await request.send() } catch { throw .noToken(error.description) }
         let document = JSONObject(answer.body)
         guard answer.status == 200, let text = document?.text("id_token") else {
             throw .noToken(document?.text("error") ?? "status \(answer.status)")

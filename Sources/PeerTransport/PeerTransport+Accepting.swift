@@ -4,6 +4,7 @@ import Logging
 package import NIOCore
 import NIOPosix
 import NIOSSL
+import ConnectionFailures
 import Telemetry
 
 /// The connections that this node receives on.
@@ -209,10 +210,11 @@ extension PeerTransport {
         else {
             return
         }
+        let reason = PeerTransportTLS.meaning(of: error) ?? ConnectionFailure(error)?.description ?? "\(error)"
         logger.warning(
             "a connection failed before its handshake",
             metadata: [
-                "address": "\(NetworkAddress.text(address))", "error": "\(PeerTransportTLS.meaning(of: error) ?? "\(error)")",
+                "address": "\(NetworkAddress.text(address))", "error": "\(reason)",
             ])
     }
 

@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import ConnectionFailures
 
 /// Why a dial failed, for operators.
 struct DialTrouble {
@@ -18,6 +19,8 @@ struct DialTrouble {
             (text, kind) = ("the peer wants a secret or a certificate, and this node has neither", "proof")
         } else if (error as? PeerDialFault) == .closedInHandshake {
             (text, kind) = ("closed during the handshake", gone)
+        } else if let failure = ConnectionFailure(error) {
+            (text, kind) = (failure.description, failure == .refused || failure == .closed ? gone : failure.description)
         } else {
             let description = "\(error)"
             // Without the details, which may differ from one attempt to the next.

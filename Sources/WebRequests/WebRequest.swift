@@ -1,123 +1,79 @@
 package import Addresses
 import NIOCore
-import NIOHTTP1
-import NIOPosix
-import NIOSSL
-import NameLookup
+package import NIOHTTP1
+package import NIOSSL
+package import NameLookup
 
-/// A request of ours to another service by HTTP/1.1, by a connection of its own. Redirects are not followed.
+/// One small request to another service, by a connection of its own, so that it is never sent twice. Redirects are not followed.
 package struct WebRequest: Sendable {
-    package var url: ServiceURL
+    private let origin: WebOrigin
+    private let target: String
+    /// Nil: POST if there is a body, else GET.
+    package var method: HTTPMethod?
     /// Besides those that every request has.
     package var headers: [(name: String, value: String)] = []
-    /// With one it is a POST, else a GET.
     package var body: [UInt8]?
     /// PEM: whose certificates to trust; nil: those that the system does. It is read for each request, so that a new file needs no
     /// restart.
     package var authorityFile: String?
+    /// In place of `authorityFile`.
+    package var tls: TLSConfiguration?
     /// For all of it, from the look-up of the name to the last byte of the answer.
     package var secondsMax: Int64 = 5
+    /// Of those, for a connection. Nil: all.
+    package var connectSecondsMax: Int64?
     /// Of the answer's body.
     package var byteCountMax = 256 << 10
+    package var lookups = NameLookups.system
 
-    package init(_ url: ServiceURL) { self.url = url }
+    package init(_ url: ServiceURL) { self.init(WebOrigin(url), target: url.target) }
+
+    /// - Parameter target: a path and its query.
+    package init(_ origin: WebOrigin, target: String) { (self.origin, self.target) = (origin, target) }
 
     package struct Answer: Sendable {
         package var status: Int
         package var body: [UInt8]
     }
 
-    /// Why there is no answer, for the operator.
-    package struct Failure: Error, Equatable, CustomStringConvertible {
-        package var description: String
-    }
-
-    package func send() async throws(Failure) -> Answer {
-        do {
-            let response = try await exchange(url.isSecure ? try await Self.tlsContext(authorityFile) : nil)
-            return Answer(
-                status: Int(response.head.status.code), body: response.body.map { Array($0.readableBytesView) } ?? [])
-        } catch { throw Failure(description: Self.meaning(of: error)) }
-    }
-
-    static func tlsContext(_ authorityFile: String?) async throws -> NIOSSLContext {
-        try await NIOThreadPool.singleton.runIfActive {
-            var configuration = TLSConfiguration.makeClientConfiguration()
-            if let authorityFile {
-                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authorityFile))
-            }
-            return try NIOSSLContext(configuration: configuration)
-        }
-    }
-
-    private func exchange(_ tls: NIOSSLContext?) async throws -> NIOHTTPClientResponseFull {
-        let loop = MultiThreadedEventLoopGroup.singleton.any()
-        let answer = loop.makePromise(of: NIOHTTPClientResponseFull.self)
-        let timer = loop.scheduleTask(in: .seconds(secondsMax)) { answer.fail(Failure(description: "no answer in time")) }
+    package func send() async throws(WebFailure) -> Answer {
+        let exchange = try await begin()
+        let timer = exchange.startTimer()
         defer { timer.cancel() }
-        let connection = ClientBootstrap(group: loop)
-            .resolver(NameResolver(on: loop))
-            .connectTimeout(.seconds(secondsMax))
-            .channelInitializer { [url, byteCountMax] channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addClientHandlers(for: url, tls)
-                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: byteCountMax))
-                    try pipeline.addHandler(AnswerHandler(answer))
-                }
-            }
-            .connect(host: url.address.host, port: url.address.port)
-        connection.whenFailure { answer.fail($0) }
-        connection.whenSuccess { [head, body] channel in
-            answer.futureResult.whenComplete { _ in channel.close(promise: nil) }
-            channel.write(HTTPClientRequestPart.head(head), promise: nil)
-            if let body { channel.write(HTTPClientRequestPart.body(.byteBuffer(ByteBuffer(bytes: body))), promise: nil) }
-            channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
-        }
-        return try await answer.futureResult.get()
+        let head = try await exchange.answer()
+        return Answer(status: Int(head.status.code), body: try await body(after: head, of: exchange))
     }
 
-    private var head: HTTPRequestHead {
-        var fields: HTTPHeaders = ["Host": "\(url.address)", "User-Agent": "rustfs-metadata", "Connection": "close"]
-        if let body { fields.add(name: "Content-Length", value: "\(body.count)") }
+    /// For a request whose status says all: whatever becomes of the answer's body, it does not fail.
+    package func sendForStatus() async throws(WebFailure) -> Int {
+        let exchange = try await begin()
+        let head = try await exchange.answer()
+        // Servers log an error if the client hangs up before they have written their answer, so they get a moment.
+        let timer = exchange.startTimer(seconds: 1)
+        defer { timer.cancel() }
+        _ = try? await body(after: head, of: exchange)
+        return Int(head.status.code)
+    }
+
+    private func begin() async throws(WebFailure) -> WebClient.Exchange {
+        var tls = tls
+        if origin.isSecure, tls == nil { tls = try await WebClient.tlsConfiguration(authorityFile) }
+        let connector = Connector(origin, tls: tls, connectTime: .seconds(connectSecondsMax ?? secondsMax), lookups: lookups)
+        var fields: HTTPHeaders = ["Host": origin.hostHeader, "User-Agent": "rustfs-metadata", "Connection": "close"]
         for (name, value) in headers { fields.add(name: name, value: value) }
-        return HTTPRequestHead(version: .http1_1, method: body == nil ? .GET : .POST, uri: url.target, headers: fields)
+        let head = HTTPRequestHead(
+            version: .http1_1, method: method ?? (body == nil ? .GET : .POST), uri: target, headers: fields)
+        return try WebClient.Exchange(head, body: body.map { ByteBuffer(bytes: $0) }, connector: connector, seconds: secondsMax)
     }
 
-    /// BoringSSL's errors have no codes here, and name lines of its sources.
-    static func meaning(of error: any Error) -> String {
-        if let failure = (error as? NIOConnectionError)?.connectionErrors.first { return "\(failure.error)" }
-        if error is NIOHTTPObjectAggregatorError { return "its answer is too long" }
-        return "\(error)".contains("CERTIFICATE_VERIFY_FAILED") ? "its certificate is not trusted" : "\(error)"
-    }
-}
-
-/// Gives the first end of an exchange to whom waits for it; those after it change nothing.
-private final class AnswerHandler: ChannelInboundHandler {
-    typealias InboundIn = NIOHTTPClientResponseFull
-
-    private let answer: EventLoopPromise<NIOHTTPClientResponseFull>
-
-    init(_ answer: EventLoopPromise<NIOHTTPClientResponseFull>) { self.answer = answer }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) { answer.succeed(unwrapInboundIn(data)) }
-
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { answer.fail(error) }
-
-    func channelInactive(context: ChannelHandlerContext) {
-        answer.fail(WebRequest.Failure(description: "the connection was closed"))
-        context.fireChannelInactive()
-    }
-}
-
-extension ChannelPipeline.SynchronousOperations {
-    func addClientHandlers(for url: ServiceURL, _ tls: NIOSSLContext?) throws {
-        if let tls {
-            // An address is no name that a client may ask for; the certificate is compared with it all the same.
-            let isAddress = (try? SocketAddress(ipAddress: url.address.host, port: 0)) != nil
-            try addHandler(
-                NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.address.host))
+    private func body(after head: HTTPResponseHead, of exchange: WebClient.Exchange) async throws(WebFailure) -> [UInt8] {
+        let tooLong = WebFailure(.other("its answer is too long"), mayHaveArrived: true)
+        if let length = head.headers.first(name: "Content-Length").flatMap({ Int($0) }), length > byteCountMax { throw tooLong }
+        var all: [UInt8] = []
+        while let bytes = try await exchange.read() {
+            guard all.count + bytes.readableBytes <= byteCountMax else { throw tooLong }
+            all += bytes.readableBytesView
         }
-        try addHTTPClientHandlers()
+        return all
     }
 }

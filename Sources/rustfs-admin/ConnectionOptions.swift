@@ -58,7 +58,7 @@ struct ConnectionOptions: ParsableArguments {
         var endpoints: [Endpoint] = []
         for text in texts { endpoints.append(try Endpoint(text)) }
         return AdminClient(
-            endpoints: endpoints, token: try token(), tls: endpoints.contains(where: \.isSecure) ? try tlsContext() : nil)
+            endpoints: endpoints, token: try token(), tls: endpoints.contains(where: \.isSecure) ? try tlsConfiguration() : nil)
     }
 
     private func token() throws(AdminFailure) -> String? {
@@ -77,7 +77,7 @@ struct ConnectionOptions: ParsableArguments {
         return token
     }
 
-    private func tlsContext() throws(AdminFailure) -> NIOSSLContext {
+    private func tlsConfiguration() throws(AdminFailure) -> TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         let caCert = caCert ?? ProcessInfo.processInfo.environment["RUSTFS_ADMIN_CA_CERT"]
         do {
@@ -86,7 +86,9 @@ struct ConnectionOptions: ParsableArguments {
                 configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(clientCert).map { .certificate($0) }
                 configuration.privateKey = .privateKey(try NIOSSLPrivateKey(file: clientKey, format: .pem))
             }
-            return try NIOSSLContext(configuration: configuration)
+            // Finds a key that does not fit its certificate now, and not at the first connection.
+            if clientKey != nil { _ = try NIOSSLContext(configuration: configuration) }
+            return configuration
         } catch {
             let files = [caCert, clientCert, clientKey].compactMap { $0 }.joined(separator: ", ")
             throw .unreadableFile("The certificates or the key cannot be used (\(files)): \(error)")

@@ -1,9 +1,13 @@
 """Operators change the members of a real cluster: nothing that clients ask meanwhile fails, and nothing that is refused changes anything."""
 
+import concurrent.futures
+import contextlib
 import os
 import pty
 import select
 import signal
+import socket
+import ssl
 import subprocess
 import threading
 import time
@@ -607,7 +611,63 @@ def test_certificates_in_the_place_of_tokens(own_cluster, workspace):
     assert run.code == 0, run
     assert rustfs_admin("metadata", "lag", *options[:2], "--ca-cert", keys / "none.pem").code == 66
     run = rustfs_admin("metadata", "status", "--endpoint", f"http://127.0.0.1:{node.admin_port}")
-    assert run.code == 70 and "answers 400" in run.err
+    assert run.code == 70 and f"answers 400: it speaks TLS only; try https://127.0.0.1:{node.admin_port}" in run.err, run
+    # The certificate is checked against the name, though the connection is made to an address.
+    assert rustfs_admin("metadata", "lag", "--endpoint", f"https://localhost:{node.admin_port}", *options[2:], *anna).code == 0
+
+
+def test_a_wrong_port_or_scheme_is_named_and_is_no_unknown_outcome(shared):
+    node = shared.node(1)
+    token = ("--token-file", shared.token_path)
+    for command in (("group", "list"), ("metadata", "status")):
+        run = rustfs_admin(*command, *token, "--endpoint", node.grpc_address)
+        assert run.code == 70 and "this is no administration endpoint" in run.err, run
+        run = rustfs_admin(*command, *token, "--endpoint", f"127.0.0.1:{node.s3_port}")
+        assert run.code == 70 and "admin.address" in run.err, run
+        run = rustfs_admin(*command, *token, "--endpoint", f"https://127.0.0.1:{node.admin_port}")
+        assert run.code == 69 and f"does not speak TLS; try http://127.0.0.1:{node.admin_port}" in run.err, run
+    # Nothing was done there, so the next endpoint is asked.
+    dead = f"127.0.0.1:{free_ports(1)[0]}"
+    run = rustfs_admin("group", "list", *token, "--endpoint", node.grpc_address, "--endpoint", dead, node=node)
+    assert run.code == 0, run
+    run = rustfs_admin("group", "list", *token, "--endpoint", dead)
+    assert run.code == 69 and f"{dead}: it cannot be reached: connection refused" in run.err, run
+
+
+def test_no_proxy_is_taken_from_the_environment(shared):
+    dead = f"http://127.0.0.1:{free_ports(1)[0]}"
+    proxies = {name: dead for name in ("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY")} | {"no_proxy": "", "NO_PROXY": ""}
+    assert rustfs_admin("metadata", "status", node=shared.node(1), environment=proxies).code == 0
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["1.2", "1.3"])
+def test_failures_of_tls_are_named_and_are_no_unknown_outcome(tmp_path, version):
+    keys = certificates(tmp_path / "certificates")
+
+    def refused(certificate, *options):
+        """What a change is told by a server with this certificate, which wants one of its clients."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(keys / f"{certificate}.pem", keys / f"{certificate}.key")
+        context.load_verify_locations(keys / "ca.pem")
+        context.verify_mode, context.maximum_version = ssl.CERT_REQUIRED, version
+        with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
+            listener.settimeout(60)
+            endpoint = f"https://127.0.0.1:{listener.getsockname()[1]}"
+            command = pool.submit(rustfs_admin, "group", "list", "--endpoint", endpoint, *options)
+            # It stays open until the command ends: a reset could overtake the alert.
+            with context.wrap_socket(listener.accept()[0], server_side=True, do_handshake_on_connect=False) as connection:
+                with contextlib.suppress(OSError):
+                    connection.do_handshake()
+                run = command.result()
+        assert run.code == 69 and "SSL" not in run.err, run
+        return run.err
+
+    assert "is not trusted: give --ca-cert" in refused("node", "--ca-cert", keys / "odd.pem")
+    anna = ("--client-cert", keys / "anna.pem", "--client-key", keys / "anna.key")
+    assert "its certificate is not for 127.0.0.1" in refused("odd", "--ca-cert", keys / "odd.pem", *anna)
+    assert "client certificate" in refused("node", "--ca-cert", keys / "ca.pem")
+    odd = ("--client-cert", keys / "odd.pem", "--client-key", keys / "odd.key")
+    assert "see --client-cert" in refused("node", "--ca-cert", keys / "ca.pem", *odd)
 
 
 # A node that is to join.

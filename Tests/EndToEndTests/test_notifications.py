@@ -1,6 +1,9 @@
 """Buckets tell a webhook of changes: each kind, whatever happens to the receiver, and to the servers."""
 
 import http.client
+import http.server
+import ssl
+import subprocess
 import threading
 import time
 import types
@@ -9,6 +12,7 @@ import pytest
 import requests
 
 from support.clients import error_of, make_client
+from support.cluster import wait_until
 from support.receiver import ARN, Receiver, notify
 from support.server import Server, write_configuration
 
@@ -77,6 +81,46 @@ def test_every_kind_of_event(notifying, receiver):
     assert first["s3"]["object"].items() >= {"size": 4, "eTag": etag}.items() and "versionId" not in first["s3"]["object"]
     assert last["s3"]["object"]["versionId"] == version and "size" not in last["s3"]["object"]
     assert all(sequencers == sorted(sequencers) for sequencers in receiver.sequencers().values())
+
+
+@pytest.mark.parametrize("answer", ["no length", "large", "endless"])
+def test_a_200_is_a_delivery_whatever_its_body(tmp_path, answer):
+    key, certificate = tmp_path / "hook.key", tmp_path / "hook.pem"
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=hook",
+         "-addext", "subjectAltName=DNS:localhost"], check=True, capture_output=True)
+    messages, ended = [], threading.Event()
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        """Its answers end with the connection, which it closes without saying so by TLS."""
+
+        def do_POST(self):
+            messages.append(self.rfile.read(int(self.headers["Content-Length"])))
+            self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + b"x" * (300_000 if answer == "large" else 1))
+            if answer == "endless":
+                ended.wait()
+
+    hook, context = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    hook.socket = context.wrap_socket(hook.socket, server_side=True)
+    threading.Thread(target=hook.serve_forever, daemon=True).start()
+    text = f"notifications:\n  webhooks: [{{name: hook, url: 'https://localhost:{hook.server_port}/', ca_file: '{certificate}'}}]\n"
+    server = Server(tmp_path / "node", configuration=write_configuration(tmp_path / "node.yaml", text))
+    try:
+        server.start()
+        s3 = make_client(server)
+        s3.create_bucket(Bucket=BUCKET)
+        configure(s3, BUCKET, notify("s3:ObjectCreated:*"))
+        # Events keep their order: if the first had failed, it would come again with the second.
+        for name in (b"first-key", b"second-key"):
+            s3.put_object(Bucket=BUCKET, Key=name.decode(), Body=b"")
+            wait_until(lambda name=name: name in messages[-1], 60, server.log_tail)
+        assert sum(b"first-key" in message for message in messages) == 1
+    finally:
+        server.kill()
+        ended.set()
+        hook.shutdown()
+        hook.server_close()
 
 
 def test_a_configuration_is_kept_checked_and_followed(notifying, receiver):

@@ -13,6 +13,7 @@ struct ModuleTests {
         "CRocksDB": [],
         "CRocksDBLogger": [],
         "Checksum": ["CChecksum"],
+        "ConnectionFailures": [],
         "FileSystem": [],
         // A lock is no thread: `PolicyCache` has one.
         "IAM": ["AccessPolicy", "Synchronization"],
@@ -22,7 +23,7 @@ struct ModuleTests {
         "StoredBodies": ["Checksum"],
         "Telemetry": [],
         "TextFormats": [],
-        "WebRequests": ["Addresses", "NameLookup"],
+        "WebRequests": ["Addresses", "ConnectionFailures", "NameLookup"],
         "ServerSettings": ["Addresses"],
         "GRPCServer": ["HTTPServer"],
         "HTTPServer": ["Addresses"],
@@ -43,9 +44,9 @@ struct ModuleTests {
             "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
             "OpenID", "S3API", "Telemetry", "TextFormats",
         ],
-        "rustfs-admin": ["Addresses", "AdminDocuments", "Backup", "Migration"],
+        "rustfs-admin": ["Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests"],
         "RaftStorage": ["Checksum", "FileSystem", "Raft"],
-        "PeerTransport": ["Addresses", "Checksum", "NameLookup", "Telemetry"],
+        "PeerTransport": ["Addresses", "Checksum", "ConnectionFailures", "NameLookup", "Telemetry"],
         "Backup": ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"],
         "ReplicaCore": ["Checksum", "KeyValueStore", "Metadata", "Raft", "StoredBodies"],
         "BodyReplication": [

@@ -1,0 +1,58 @@
+import Addresses
+import AsyncHTTPClient
+import NIOCore
+import NIOPosix
+import NIOSSL
+import Synchronization
+
+/// The library's client for one IP address of a service. It shuts down when its last user releases it.
+final class ConnectionPool: Sendable {
+    /// Callers bound their own concurrency. At the library's default of 8, long transfers would make all other requests time out.
+    private static let connectionCountMax = 10_000
+    /// Below the time after which servers commonly close a connection.
+    private static let idleTimeMax = TimeAmount.seconds(4)
+
+    private final class Flag: Sendable { let isSet = Atomic(false) }
+
+    let ipAddress: String
+    private let client: HTTPClient
+    private let connected = Flag()
+
+    /// - Parameter connectTime: for a connection with its TLS handshake.
+    init(_ origin: WebOrigin, ipAddress: String, tls: TLSConfiguration?, connectTime: TimeAmount) throws {
+        // Proxies and decompression are off unless they are configured.
+        var configuration = HTTPClient.Configuration()
+        configuration.tlsConfiguration = tls
+        configuration.redirectConfiguration = .disallow
+        // With HTTP/2 all transfers would share one connection and its window.
+        configuration.httpVersion = .http1Only
+        configuration.timeout.connect = connectTime
+        configuration.connectionPool.idleTimeout = Self.idleTimeMax
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = Self.connectionCountMax
+        // Otherwise a refused connection is reported only when `connectTime` is over.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        // The library takes no resolver of ours. It still checks the certificate against the name.
+        if ipAddress != origin.address.host {
+            configuration.dnsOverride = [try HTTPClient.Request(url: origin.url("/")).host: ipAddress]
+        }
+        // Called when a connection is ready, before any request is written to it.
+        configuration.http1_1ConnectionDebugInitializer = { [connected] channel in
+            connected.isSet.store(true, ordering: .sequentiallyConsistent)
+            return channel.eventLoop.makeSucceededVoidFuture()
+        }
+        self.ipAddress = ipAddress
+        client = HTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton, configuration: configuration)
+    }
+
+    deinit { client.shutdown().whenComplete { _ in } }
+
+    /// Until this is true, nothing has been sent.
+    var hasConnected: Bool { connected.isSet.load(ordering: .sequentiallyConsistent) }
+
+    /// Runs until the head of the answer is there, or the task is cancelled.
+    func execute(_ request: HTTPClientRequest) async throws(WebFailure) -> HTTPClientResponse {
+        do { return try await client.execute(request, timeout: .hours(24 * 365)) } catch {
+            throw WebFailure(error, hasConnected: hasConnected)
+        }
+    }
+}
