@@ -1,6 +1,7 @@
 import Addresses
 import AsyncHTTPClient
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import NIOSSL
 import Synchronization
@@ -38,7 +39,11 @@ final class ConnectionPool: Sendable {
         // Called when a connection is ready, before any request is written to it.
         configuration.http1_1ConnectionDebugInitializer = { [connected] channel in
             connected.isSet.store(true, ordering: .sequentiallyConsistent)
-            return channel.eventLoop.makeSucceededVoidFuture()
+            return channel.eventLoop.makeCompletedFuture {
+                let pipeline = channel.pipeline.syncOperations
+                let decoder = try pipeline.handler(type: ByteToMessageHandler<HTTPResponseDecoder>.self)
+                try pipeline.addHandler(AnswerOrderGuard(), position: .after(decoder))
+            }
         }
         self.ipAddress = ipAddress
         client = HTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton, configuration: configuration)

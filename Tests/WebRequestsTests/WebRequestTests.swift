@@ -81,6 +81,16 @@ struct WebRequestTests {
         }
     }
 
+    @Test(
+        "An answer that breaks the rules is a failure, not a crash",
+        arguments: ["099 X", "000 X\r\nContent-Length: 1", "100 X", "200 X\r\nContent-Length: x"])
+    func malformed(start: String) async throws {
+        try await ScriptedServer.run({ $0.send("HTTP/1.1 \(start)\r\n\r\na", closing: true) }) { _, port in
+            let failure = await #expect(throws: WebFailure.self) { try await WebRequest(loopback(port)).send() }
+            #expect(failure?.mayHaveArrived == true)
+        }
+    }
+
     @Test("A compressed body is not unpacked")
     func compressed() async throws {
         let answer = "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 3\r\n\r\nabc"
