@@ -46,6 +46,7 @@ let package = Package(
             ]
         ),
         .target(name: "Raft"),
+        .target(name: "SavedFiles", dependencies: ["TextFormats", .product(name: "NIOSSL", package: "swift-nio-ssl")]),
         .target(name: "StoredBodies", dependencies: ["Checksum"]),
         .target(
             name: "Telemetry",
@@ -59,18 +60,20 @@ let package = Package(
         .target(
             name: "WebRequests",
             dependencies: [
-                "Addresses", "ConnectionFailures", "NameLookup", nioCore,
+                "Addresses", "ConnectionFailures", "NameLookup", "SavedFiles", nioCore,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]
         ),
-        .target(name: "ServerSettings", dependencies: ["Addresses", .product(name: "Yams", package: "Yams")]),
+        .target(
+            name: "ServerSettings",
+            dependencies: ["Addresses", "SavedFiles", "TextFormats", .product(name: "Yams", package: "Yams")]),
         .target(
             name: "HTTPServer",
             dependencies: [
-                "Addresses", nioCore,
+                "Addresses", "SavedFiles", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -128,7 +131,7 @@ let package = Package(
         .target(
             name: "PeerTransport",
             dependencies: [
-                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "Telemetry", nioCore,
+                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Crypto", package: "swift-crypto"),
@@ -244,7 +247,7 @@ let package = Package(
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", nioCore,
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", "SavedFiles", "TextFormats", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -256,7 +259,7 @@ let package = Package(
             dependencies: [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
                 "ServerSettings", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
-                "Migration", "Notifications", "OpenID",
+                "Migration", "Notifications", "OpenID", "SavedFiles",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", "WebConsole",
                 nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -435,6 +438,8 @@ let package = Package(
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]
         ),
+        .testTarget(
+            name: "SavedFilesTests", dependencies: ["SavedFiles", .product(name: "NIOSSL", package: "swift-nio-ssl")]),
         .testTarget(name: "ServerSettingsTests", dependencies: ["Addresses", "ServerSettings"]),
         .testTarget(
             name: "TelemetryTests",

@@ -41,7 +41,7 @@ let package = Package(
         .target(
             name: "S3API",
             dependencies: [
-                "AccessPolicy", "Checksum", "Crypto", "HTTPServer", "IAM", "Metadata",
+                "AccessPolicy", "Checksum", "Crypto", "HTTPServer", "IAM", "Metadata", "TextFormats",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .target(name: "AdminDocuments"),

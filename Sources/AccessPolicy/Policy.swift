@@ -30,6 +30,7 @@ package final class Policy: Sendable {
         guard json.count <= Self.byteCountMax else { throw MalformedPolicy("Policy is larger than \(Self.byteCountMax) bytes") }
         guard json.first == UInt8(ascii: "{"), case .object(let members) = try Self.read(json) else {
             throw MalformedPolicy("Policies must be valid JSON and the first byte must be '{'")
+                .within(SavedText.hiddenBeginning(of: json) ?? "")
         }
         var hasVariables = false
         var written: [JSONValue] = []
@@ -62,7 +63,8 @@ package final class Policy: Sendable {
     private static func read(_ json: [UInt8]) throws(MalformedPolicy) -> JSONValue {
         do throws(MalformedJSON) { return try JSONReader.read(json) } catch {
             switch error {
-            case .syntax(let byte): throw MalformedPolicy("Syntax errors in policy.").within("byte \(byte)")
+            case .syntax(let byte):
+                throw MalformedPolicy("Syntax errors in policy.").within(JSONReader.explainSyntaxError(atByte: byte, of: json))
             case .duplicateField: throw MalformedPolicy("\(error)")
             }
         }

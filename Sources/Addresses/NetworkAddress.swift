@@ -14,6 +14,10 @@ package struct NetworkAddress: Sendable, Hashable {
 
     /// - Parameter emptyHost: what `:port` stands for; nil refuses it.
     package init(parsing text: String, emptyHost: String?) throws(AddressProblem) {
+        if let slashes = text.firstRange(of: "://") {
+            throw AddressProblem("is a URL; write host:port, without \(text[..<slashes.upperBound])")
+        }
+        guard !text.contains("/") else { throw AddressProblem("has a slash; write host:port, without a path") }
         guard let colon = text.lastIndex(of: ":") else { throw AddressProblem("has no port; write host:port") }
         let digits = text[text.index(after: colon)...]
         guard !digits.isEmpty, digits.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }), let port = Int(digits) else {

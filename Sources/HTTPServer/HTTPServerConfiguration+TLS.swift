@@ -1,5 +1,6 @@
 import NIOCore
 package import NIOSSL
+import SavedFiles
 
 extension HTTPServerConfiguration {
     /// The TLS configuration of a server with a PEM certificate chain (the server's own certificate first) and its PEM key.
@@ -14,9 +15,9 @@ extension HTTPServerConfiguration {
         let certificates = try Self.certificates(in: certificateFile)
         let key: NIOSSLPrivateKey
         do {
-            key = try NIOSSLPrivateKey(file: keyFile, format: .pem)
+            key = try PEMFile.privateKey(keyFile)
         } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "no PEM private key could be read from it (\(error))")
+            throw .unusableTLSFile(path: keyFile, reason: "it \(error)")
         }
         var configuration = TLSConfiguration.makeServerConfiguration(
             certificateChain: certificates.map { .certificate($0) }, privateKey: .privateKey(key))
@@ -30,20 +31,13 @@ extension HTTPServerConfiguration {
         do {
             _ = try NIOSSLContext(configuration: configuration)
         } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "it does not fit the certificate in \(certificateFile) (\(error))")
+            throw .unusableTLSFile(path: keyFile, reason: "it does not fit the certificate in \(certificateFile)")
         }
         return configuration
     }
 
     /// At least one, of a PEM file.
     package static func certificates(in file: String) throws(HTTPServerError) -> [NIOSSLCertificate] {
-        let certificates: [NIOSSLCertificate]
-        do {
-            certificates = try NIOSSLCertificate.fromPEMFile(file)
-        } catch {
-            throw .unusableTLSFile(path: file, reason: "no PEM certificates could be read from it (\(error))")
-        }
-        guard !certificates.isEmpty else { throw .unusableTLSFile(path: file, reason: "it holds no certificate") }
-        return certificates
+        do { return try PEMFile.certificates(file) } catch { throw .unusableTLSFile(path: file, reason: "it \(error)") }
     }
 }

@@ -1,6 +1,7 @@
 import Crypto
 import NIOCore
 import NIOSSL
+import SavedFiles
 
 /// How peers prove to each other that they belong together, and keep what they say to themselves: by a secret that all nodes of
 /// the cluster know, or by certificates.
@@ -114,9 +115,9 @@ extension PeerTransportTLS {
         let roots = NIOSSLTrustRoots.certificates(try Self.certificates(in: trustRootsFile))
         let key: NIOSSLPrivateKey
         do {
-            key = try NIOSSLPrivateKey(file: keyFile, format: .pem)
+            key = try PEMFile.privateKey(keyFile)
         } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "no PEM private key could be read from it (\(error))")
+            throw .unusableTLSFile(path: keyFile, reason: "it \(error)")
         }
         var client = TLSConfiguration.makeClientConfiguration()
         client.certificateChain = chain
@@ -132,18 +133,11 @@ extension PeerTransportTLS {
             clients = [try NIOSSLContext(configuration: client)]
             self.server = try NIOSSLContext(configuration: server)
         } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "it does not fit the certificate in \(certificateFile) (\(error))")
+            throw .unusableTLSFile(path: keyFile, reason: "it does not fit the certificate in \(certificateFile)")
         }
     }
 
     private static func certificates(in file: String) throws(PeerTransportError) -> [NIOSSLCertificate] {
-        let certificates: [NIOSSLCertificate]
-        do {
-            certificates = try NIOSSLCertificate.fromPEMFile(file)
-        } catch {
-            throw .unusableTLSFile(path: file, reason: "no PEM certificates could be read from it (\(error))")
-        }
-        guard !certificates.isEmpty else { throw .unusableTLSFile(path: file, reason: "it holds no certificate") }
-        return certificates
+        do { return try PEMFile.certificates(file) } catch { throw .unusableTLSFile(path: file, reason: "it \(error)") }
     }
 }

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// One thing that is wrong, weak or noteworthy about a configuration, with the place where a person mends it.
 package struct ConfigurationDiagnostic: Sendable, Equatable {
     package enum Severity: Sendable, Equatable {
@@ -30,7 +32,7 @@ extension ConfigurationDiagnostic: CustomStringConvertible {
             }
         let subject = key.map { "\($0): " } ?? ""
         let page = hardening.map { " (docs/operations/harden.md#\($0.rawValue))" } ?? ""
-        return "\(origin): " + kind + subject + message + page
+        return "\(origin): \(kind)\(subject)\(message)\(page)".printable
     }
 }
 

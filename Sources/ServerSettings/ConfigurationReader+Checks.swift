@@ -1,5 +1,6 @@
 import Addresses
 import Glibc
+import SavedFiles
 
 // Checks that need several keys at once.
 
@@ -50,7 +51,7 @@ extension ConfigurationReader {
 
     func checkReadable(_ file: Located<String>) {
         guard unsafe access(file.value, R_OK) != 0 else { return }
-        report(at: file.origin, key: file.key, "'\(file.value)' cannot be read: \(TextFile.reason)")
+        report(at: file.origin, key: file.key, "'\(file.value)' cannot be read: \(SavedFile.systemReason)")
     }
 
     /// Both files or none, and readable now rather than at the first connection.

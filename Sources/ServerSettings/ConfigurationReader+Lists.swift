@@ -1,3 +1,4 @@
+import TextFormats
 import Yams
 
 extension ConfigurationSection {
@@ -9,7 +10,7 @@ extension ConfigurationSection {
         record(key, typeName: "list of \(type.name)s", environment: variable, flag: flag)
         var found = valuesOfFile(key, type)
         for (text, origin) in overrides(environment: variable, flag: flag) {
-            found = text.split(separator: ",").map { $0.drop { $0 == " " } }.compactMap { item in
+            found = text.withoutSurroundingSpace.split(separator: ",").map { $0.drop { $0 == " " } }.compactMap { item in
                 parse(RawScalar(text: String(item), isPlain: true), key: key, type, origin: origin)
             }
         }

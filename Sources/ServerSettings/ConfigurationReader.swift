@@ -1,3 +1,4 @@
+import TextFormats
 import Yams
 
 /// What one load of a configuration gathers: where values come from, what is wrong with them, and which keys exist.
@@ -66,7 +67,8 @@ final class ConfigurationReader {
         let outer = file
         defer { file = outer }
         do throws(ConfigurationError) {
-            let root = try ServerConfiguration.compose(yaml: ServerConfiguration.readFile(own.value), file: own.value)
+            let document = YAMLDocument(file: own.value)
+            let root = try document.compose(document.read())
             file = own.value
             let section = ConfigurationSection(
                 reader: self, node: root, path: path, pattern: path, origin: .file(path: own.value, line: 1))
@@ -143,7 +145,8 @@ final class ConfigurationSection {
     /// Reports each key that no code asked for. Called once, after all have been.
     func finish() {
         for entry in entries where !known.contains(entry.name) {
-            let hint = NameSuggestion.closest(to: entry.name, among: known).map { "did you mean '\($0)'?" }
+            var hint = NameSuggestion.closest(to: entry.name, among: known).map { "did you mean '\($0)'?" }
+            if entry.name.contains("\u{A0}") { hint = "it has a no-break space, which is no space in YAML" }
             let others = "known here: \(known.joined(separator: ", "))"
             report(
                 at: .file(path: reader.file, line: entry.line), key: join(path, entry.name), "unknown key; \(hint ?? others)")
@@ -186,7 +189,7 @@ extension ConfigurationSection {
     ) -> Located<Value>? {
         record(key, typeName: type.name, default: documentedDefault, environment: variable, flag: flag)
         var found: Located<Value>?
-        if let entry = entry(key) { found = parse(entry.value, key: key, type, origin: entry.origin) }
+        if let entry = entry(key) { found = parse(entry.value, key: key, type, origin: entry.origin, variable: variable) }
         for (text, origin) in overrides(environment: variable, flag: flag) {
             found = parse(RawScalar(text: text, isPlain: true), key: key, type, origin: origin) ?? found
         }
@@ -214,9 +217,10 @@ extension ConfigurationSection {
         return found
     }
 
-    func parse<Value>(_ node: Node, key: String, _ type: ValueType<Value>, origin: ConfigurationOrigin) -> Located<
-        Value
-    >? {
+    /// - Parameter variable: of the environment, which could give the value instead.
+    func parse<Value>(
+        _ node: Node, key: String, _ type: ValueType<Value>, origin: ConfigurationOrigin, variable: String? = nil
+    ) -> Located<Value>? {
         if type.takesMap, case .mapping = node {
             return parse(RawScalar(text: node.json, isPlain: false), key: key, type, origin: origin)
         }
@@ -225,20 +229,36 @@ extension ConfigurationSection {
             return nil
         }
         let raw = RawScalar(scalar)
+        // Such as !ENV or !vault, which other programs act on. It is not repeated: it may be a password that lacks its quotes.
+        let hasOwnTag = scalar.tag.description.hasPrefix("!") && scalar.tag.description != "!"
         guard !raw.isNull else {
-            report(at: origin, key: join(path, key), "has no value; it must be \(type.name)")
+            let advice = hasOwnTag ? "a value that begins with ! needs quotes" : "it must be \(type.name)"
+            report(at: origin, key: join(path, key), "has no value; \(advice)")
             return nil
         }
-        return parse(raw, key: key, type, origin: origin)
+        if hasOwnTag {
+            reader.report(
+                .warning, at: origin, key: join(path, key), "has a tag (!…), which is ignored: the text behind it is the value")
+        }
+        return parse(raw, key: key, type, origin: origin, variable: variable)
     }
 
     func parse<Value>(
-        _ raw: RawScalar, key: String, _ type: ValueType<Value>, origin: ConfigurationOrigin
+        _ raw: RawScalar, key: String, _ type: ValueType<Value>, origin: ConfigurationOrigin, variable: String? = nil
     ) -> Located<Value>? {
+        // Policies have variables of their own.
+        let hasPlaceholder = !type.takesMap && Placeholder.isLikely(raw.text.withoutSurroundingSpace)
+        let remedy = variable.map { "; remove the key and set \($0) in the environment" } ?? ""
         do {
-            return Located(value: try type.parse(raw), key: join(path, key), origin: origin)
+            let value = try type.parseIgnoringSpace(raw)
+            if hasPlaceholder {
+                let message = "seems to have a placeholder, but \(Placeholder.advice): it is taken as written\(remedy)"
+                reader.report(.warning, at: origin, key: join(path, key), message)
+            }
+            return Located(value: value, key: join(path, key), origin: origin)
         } catch {
-            report(at: origin, key: join(path, key), error.message)
+            let cause = error.message.contains(Placeholder.advice) ? "" : " (\(Placeholder.advice))"
+            report(at: origin, key: join(path, key), error.message + (hasPlaceholder ? cause + remedy : ""))
             return nil
         }
     }

@@ -1,4 +1,5 @@
 import Addresses
+import TextFormats
 
 /// A value with the place it came from, so that a check over several keys can still name one.
 struct Located<Value: Sendable>: Sendable {
@@ -18,6 +19,16 @@ struct RawScalar {
 
     /// Plain and empty, `~` or `null`: the key stands there without a value.
     var isNull: Bool { isPlain && (text.isEmpty || text == "~" || text.lowercased() == "null") }
+
+    /// The booleans of YAML 1.2, and the words that YAML 1.1 has besides; nil: it is none.
+    var truth: Bool? {
+        guard isPlain else { return nil }
+        switch text.lowercased() {
+        case "true", "yes", "on": return true
+        case "false", "no", "off": return false
+        default: return nil
+        }
+    }
 }
 
 /// One kind of value: what it is called in documentation, and how its text is read.
@@ -29,6 +40,14 @@ struct ValueType<Value: Sendable> {
     var write: (Value) -> String
     /// A map is taken, too, and read as its JSON.
     var takesMap = false
+
+    /// White space around a value is dropped, unless the value is valid with it, as a path is. It comes of a block in YAML, or of a
+    /// file of variables with the line ends of Windows.
+    func parseIgnoringSpace(_ raw: RawScalar) throws(ValueProblem) -> Value {
+        let trimmed = raw.text.withoutSurroundingSpace
+        if trimmed != raw.text, let value = try? parse(raw) { return value }
+        return try parse(RawScalar(text: trimmed, isPlain: raw.isPlain))
+    }
 }
 
 extension ValueType<Int> {
@@ -43,12 +62,14 @@ extension ValueType<Int> {
 
     private static func parseInteger(_ raw: RawScalar, in range: ClosedRange<Int>) throws(ValueProblem) -> Int {
         guard raw.isPlain else { throw ValueProblem("is the text \"\(raw.text)\"; it must be a whole number (without quotes)") }
-        let digits = raw.text.filter { $0 != "_" }
-        let unsigned = digits.hasPrefix("-") ? digits.dropFirst() : digits[...]
-        guard !unsigned.isEmpty, unsigned.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }) else {
+        // YAML 1.2, section 10.3.2.
+        let radix = raw.text.hasPrefix("0x") ? 16 : raw.text.hasPrefix("0o") ? 8 : 10
+        let digits = raw.text.dropFirst(radix == 10 ? 0 : 2).filter { $0 != "_" }
+        let unsigned = digits.dropFirst(radix == 10 && (digits.hasPrefix("-") || digits.hasPrefix("+")) ? 1 : 0)
+        guard !unsigned.isEmpty, unsigned.allSatisfy({ $0.isASCII && ($0.hexDigitValue ?? radix) < radix }) else {
             throw ValueProblem("is '\(raw.text)'; it must be a whole number")
         }
-        guard let value = Int(digits), range.contains(value) else {
+        guard let value = Int(digits, radix: radix), range.contains(value) else {
             throw ValueProblem("is \(raw.text); it must be between \(range.lowerBound) and \(range.upperBound)")
         }
         return value
@@ -62,8 +83,9 @@ extension ValueType<String> {
             name: name,
             parse: { (raw) throws(ValueProblem) in
                 guard !raw.text.isEmpty else { throw ValueProblem("is empty") }
-                guard raw.text.unicodeScalars.allSatisfy({ $0.value >= 0x20 && $0.value != 0x7F }) else {
-                    throw ValueProblem("contains a control character")
+                if let control = raw.text.unicodeScalars.first(where: { $0.value < 0x20 || $0.value == 0x7F }) {
+                    let name = control == "\n" || control == "\r" ? "a line break" : String(control).printable
+                    throw ValueProblem("contains a control character (\(name))")
                 }
                 try check(raw.text)
                 return raw.text
@@ -159,7 +181,7 @@ extension ValueType<NetworkAddress?> {
         return Self(
             name: "\(address.name) / off",
             parse: { (raw) throws(ValueProblem) in
-                guard raw.text != "off" else { return nil }
+                guard raw.text != "off", raw.truth != false else { return nil }
                 guard raw.text.contains(":") else { throw ValueProblem("is '\(raw.text)'; it must be host:port or off") }
                 return try address.parse(raw)
             },

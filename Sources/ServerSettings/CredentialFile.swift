@@ -1,9 +1,10 @@
+import SavedFiles
+import TextFormats
+
 /// A secret key or a token in a file of its own.
 package struct CredentialFile: Sendable {
     package var path: String
     package var secret: String
-
-    private static let byteCountMax = 4096
 
     /// The token of administrators. Blocks on the file system.
     ///
@@ -19,17 +20,14 @@ package struct CredentialFile: Sendable {
 
     private init(_ path: String, what: String, _ type: ValueType<String>) throws(ValueProblem) {
         self.path = path
-        let file: TextFile
-        do throws(ValueProblem) { file = try TextFile(path, byteCountMax: Self.byteCountMax) } catch {
-            throw ValueProblem("'\(path)' \(error.message)")
-        }
-        // Editors end a file with a line feed.
-        let isBlank = { (byte: UInt8) in [0x09, 0x0A, 0x0D, 0x20].contains(byte) }
-        var bytes = file.bytes.drop(while: isBlank)
-        while let last = bytes.last, isBlank(last) { bytes.removeLast() }
-        let text = String(decoding: bytes, as: UTF8.self)
+        let text = try Self.text(of: path).withoutSurroundingSpace
         do throws(ValueProblem) { secret = try type.parse(RawScalar(text: text, isPlain: true)) } catch {
             throw ValueProblem("'\(path)': the \(what) in it \(error.message)")
         }
+    }
+
+    /// Of any file of secrets.
+    static func text(of path: String) throws(ValueProblem) -> String {
+        do { return try SavedFile(path, byteCountMax: 4096).text() } catch { throw ValueProblem("'\(path)' \(error)") }
     }
 }

@@ -1,4 +1,5 @@
 import Addresses
+import TextFormats
 
 /// How the nodes of a cluster tell each other from strangers: the keys of `metadata.replication` for it, as read.
 struct PeerSecurityKeys {
@@ -43,6 +44,7 @@ struct PeerSecurityKeys {
     func check(_ reader: ConfigurationReader, addresses: [Located<NetworkAddress>]) {
         for file in [tls?.certificate, tls?.key, tls?.authority].compactMap({ $0 }) { reader.checkReadable(file) }
         reader.checkOnce(secret, secretFile, what: "secret")
+        reader.warnOfPlaceholder(in: secretFile)
         let given = (secretFile?.origin ?? secret?.origin).map { (origin: $0, key: secretFile?.key ?? secret?.key) }
         if let given, tls != nil {
             reader.report(
@@ -68,20 +70,14 @@ package struct SecretFile {
 
     /// Two are enough to go over from one to the next; four leave room for a change that was broken off.
     static let countMax = 4
-    private static let byteCountMax = 4096
 
     package init(_ path: String) throws(ValueProblem) {
-        let file: TextFile
-        do throws(ValueProblem) {
-            file = try TextFile(path, byteCountMax: Self.byteCountMax)
-        } catch {
-            throw ValueProblem("'\(path)' \(error.message)")
-        }
+        let lines = try CredentialFile.text(of: path).utf8.split(separator: 0x0A, omittingEmptySubsequences: false)
         self.path = path
         secrets = []
-        for (index, line) in file.bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
-            // Editors and other systems end lines with more than a line feed.
-            let text = String(decoding: line.filter { $0 != 0x0D }, as: UTF8.self)
+        for (index, line) in lines.enumerated() {
+            // A carriage return alone ends no line: keys have been made of files that were read like this.
+            let text = String(decoding: line.filter { $0 != 0x0D }, as: UTF8.self).withoutSurroundingSpace
             guard !text.isEmpty else { continue }
             do throws(ValueProblem) {
                 secrets.append(try ValueType.clusterSecret.parse(RawScalar(text: text, isPlain: true)))
@@ -92,6 +88,16 @@ package struct SecretFile {
         guard (1...Self.countMax).contains(secrets.count) else {
             throw ValueProblem("'\(path)' holds \(secrets.count) secrets; it must hold one a line, at most \(Self.countMax)")
         }
+    }
+}
+
+extension ConfigurationReader {
+    /// No error: a node that has run with such a secret needs it to reach its peers and to open the secret keys of users.
+    func warnOfPlaceholder(in file: Located<SecretFile>?) {
+        guard let file, file.value.secrets.contains(where: Placeholder.isLikely) else { return }
+        report(
+            .warning, at: file.origin, key: file.key,
+            "'\(file.value.path)' seems to have a placeholder, but \(Placeholder.advice): it is the secret itself")
     }
 }
 

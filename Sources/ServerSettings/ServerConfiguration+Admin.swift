@@ -47,7 +47,7 @@ struct AdminKeys {
 }
 
 extension ValueType<String> {
-    static var adminToken: Self { key("token", lengths: 16...256) }
+    static var adminToken: Self { key("token", lengths: 16...256).refusingPlaceholders }
 }
 
 extension ValueType<Bool> {
@@ -55,11 +55,10 @@ extension ValueType<Bool> {
         Self(
             name: "true / false",
             parse: { (raw) throws(ValueProblem) in
-                switch raw.text {
-                case "true" where raw.isPlain: return true
-                case "false" where raw.isPlain: return false
-                default: throw ValueProblem("is '\(raw.text)'; it must be true or false (without quotes)")
+                guard let truth = raw.truth else {
+                    throw ValueProblem("is '\(raw.text)'; it must be true or false\(raw.isPlain ? "" : " (without quotes)")")
                 }
+                return truth
             },
             write: { "\($0)" })
     }

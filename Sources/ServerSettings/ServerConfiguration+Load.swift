@@ -1,3 +1,4 @@
+import TextFormats
 import Yams
 
 /// A configuration to start with, and what the log should say about it.
@@ -13,9 +14,6 @@ extension ServerConfiguration {
     package typealias Check = (_ configuration: ServerConfiguration, _ report: CheckReport) -> Void
     package typealias CheckReport = (_ severity: ConfigurationDiagnostic.Severity, _ key: String, _ message: String) -> Void
 
-    /// A file above this is not a configuration.
-    private static let fileBytesMax = 1 << 20
-
     /// Reads and checks the whole configuration: flags win over the environment, the environment over the file, the file over defaults.
     ///
     /// Blocks on the file system; call it before anything serves.
@@ -28,14 +26,15 @@ extension ServerConfiguration {
         file: String?, environment: [String: String] = [:], flags: [String: String] = [:], check: Check? = nil
     ) throws(ConfigurationError) -> LoadedConfiguration {
         guard let file else { return try parse(yaml: "", file: "", environment: environment, flags: flags, check: check) }
-        return try parse(yaml: readFile(file), file: file, environment: environment, flags: flags, check: check)
+        return try parse(
+            yaml: YAMLDocument(file: file).read(), file: file, environment: environment, flags: flags, check: check)
     }
 
     /// As above for a text that came from somewhere else; `file` names it in errors.
     package static func parse(
         yaml: String, file: String, environment: [String: String] = [:], flags: [String: String] = [:], check: Check? = nil
     ) throws(ConfigurationError) -> LoadedConfiguration {
-        let root = try compose(yaml: yaml, file: file)
+        let root = try YAMLDocument(file: file).compose(yaml)
         let reader = ConfigurationReader(file: file, environment: environment, flags: flags)
         let section = ConfigurationSection(
             reader: reader, node: root, path: "", pattern: "", origin: .file(path: file, line: 1))
@@ -59,62 +58,6 @@ extension ServerConfiguration {
         let section = ConfigurationSection(reader: reader, node: nil, path: "", pattern: "", origin: .builtIn)
         _ = ServerConfiguration(reading: section, reader: reader)
         return reader.knownKeys
-    }
-}
-
-// MARK: The file and its YAML
-
-extension ServerConfiguration {
-    private static func problem(_ file: String, line: Int? = nil, key: String? = nil, _ message: String) -> ConfigurationError {
-        let origin = ConfigurationOrigin.file(path: file, line: line)
-        return ConfigurationError(diagnostics: [
-            ConfigurationDiagnostic(severity: .error, origin: origin, key: key, message: message)
-        ])
-    }
-
-    static func readFile(_ file: String) throws(ConfigurationError) -> String {
-        let bytes: [UInt8]
-        do throws(ValueProblem) {
-            bytes = try TextFile(file, byteCountMax: fileBytesMax).bytes
-        } catch {
-            throw problem(file, error.message)
-        }
-        guard let text = String(validating: bytes, as: UTF8.self) else {
-            let before = bytes.prefix { $0 < 0x80 }
-            throw problem(file, line: before.count { $0 == 0x0A } + 1, "is not UTF-8 text (in this line or below)")
-        }
-        return text
-    }
-
-    static func compose(yaml: String, file: String) throws(ConfigurationError) -> Node? {
-        do {
-            // The basic resolver: what a scalar means is decided by the key that reads it, not by how it looks.
-            return try Yams.compose(yaml: yaml, .basic, .default, .utf8)
-        } catch let error as YamlError {
-            throw describe(error, file: file)
-        } catch {
-            throw problem(file, "cannot be parsed: \(error)")
-        }
-    }
-
-    private static func describe(_ error: YamlError, file: String) -> ConfigurationError {
-        switch error {
-        case .scanner(let context, let text, let mark, _), .parser(let context, let text, let mark, _),
-            .composer(let context, let text, let mark, _):
-            let around = context.map { " \($0.text)" } ?? ""
-            return problem(file, line: mark.line, "broken YAML\(around): \(text) (column \(mark.column))")
-        case .duplicatedKeysInMapping(let duplicates, let context):
-            let names = duplicates.sorted()
-            return problem(
-                file, line: context.mark.line, key: names.first,
-                "is given more than once in the same section"
-                    + (names.count > 1 ? "; so are: \(names.dropFirst().joined(separator: ", "))" : ""))
-        case .reader(let text, let offset, _, let yaml):
-            let line = offset.map { yaml.utf8.prefix($0).count { $0 == 0x0A } + 1 }
-            return problem(file, line: line, "broken YAML: \(text)")
-        case .no, .memory, .writer, .emitter, .representer, .dataCouldNotBeDecoded:
-            return problem(file, "cannot be parsed: \(error)")
-        }
     }
 }
 

@@ -21,9 +21,9 @@ extension ServerConfiguration {
             )
         }
         let encryption = root.section("encryption") { section in
-            Encryption(
-                secrets: section.optional(
-                    "master_key_file", .file(SecretFile.init), environment: "RUSTFS_MASTER_KEY_FILE")?.value.secrets ?? [])
+            let file = section.optional("master_key_file", .file(SecretFile.init), environment: "RUSTFS_MASTER_KEY_FILE")
+            reader.warnOfPlaceholder(in: file)
+            return Encryption(secrets: file?.value.secrets ?? [])
         }
         let log = root.section("log") { section in
             Log(
@@ -165,7 +165,7 @@ struct AccountKeys {
 
 extension ValueType<String> {
     static var accessKey: Self { key("access key", lengths: 3...128) }
-    static var secretKey: Self { key("secret key", lengths: 8...128) }
+    static var secretKey: Self { key("secret key", lengths: 8...128).refusingPlaceholders }
     static var canonicalID: Self { key("id", lengths: 1...128) }
     /// Of DNS (RFC 1123, section 2.1), in lower case, without a port. Not an address: nothing lies below one.
     static var domain: Self {

@@ -1,5 +1,6 @@
 import AdminDocuments
 import ArgumentParser
+import TextFormats
 
 /// Whom to ask, and whose users are meant.
 struct AccessOptions: ParsableArguments {
@@ -12,7 +13,7 @@ struct AccessOptions: ParsableArguments {
     @OptionGroup var connection: ConnectionOptions
 
     /// For a command that is suggested next.
-    var accountArgument: String { account.map { " --account '\($0)'" } ?? "" }
+    var accountArgument: String { account.map { " --account \($0.shellWord)" } ?? "" }
 }
 
 /// A subcommand about users, groups, keys, policies or roles.
@@ -49,7 +50,7 @@ extension AdminCommand {
 }
 
 extension AccessValue {
-    /// For people. Control characters, which can redraw a terminal, are left out.
+    /// For people. Control characters, which can redraw a terminal, are escaped.
     var cell: String {
         let text =
             switch self {
@@ -59,8 +60,7 @@ extension AccessValue {
             case .list(let items): items.map(\.cell).joined(separator: ", ")
             case .fields: ""
             }
-        let shown = String(String.UnicodeScalarView(text.unicodeScalars.filter { $0.properties.generalCategory != .control }))
-        return shown.isEmpty ? "–" : shown
+        return text.isEmpty ? "–" : text.printable
     }
 
     /// One field of each element of a list.

@@ -2,6 +2,7 @@ import Addresses
 import AdminDocuments
 import ArgumentParser
 import NIOHTTP1
+import TextFormats
 
 /// A subcommand: it asks, and shows what comes.
 protocol AdminCommand: AsyncParsableCommand {
@@ -59,5 +60,35 @@ struct NodeAddress: ExpressibleByArgument {
     init?(argument: String) {
         guard (try? NetworkAddress(ofPeer: argument)) != nil else { return nil }
         text = argument
+    }
+}
+
+/// A bucket as an argument: its name, or `s3://name/prefix` as other tools take it.
+struct BucketArgument: ExpressibleByArgument {
+    let name: String
+    private let ownPrefix: String
+
+    init(argument: String) {
+        let path = argument.utf8.dropFirst(argument.lowercased().hasPrefix("s3://") ? 5 : 0)
+        let name = path.prefix { $0 != UInt8(ascii: "/") }
+        self.name = String(decoding: name, as: UTF8.self)
+        ownPrefix = String(decoding: path.dropFirst(name.count + 1), as: UTF8.self)
+    }
+
+    /// - Parameter option: the value of `--prefix`.
+    func prefix(or option: String) throws(AdminFailure) -> String {
+        guard ownPrefix.isEmpty || option.isEmpty else {
+            throw .usage("Give the prefix in --bucket or in --prefix, not in both.")
+        }
+        return ownPrefix + option
+    }
+}
+
+extension String {
+    /// Quoted, for a command that the operator may paste into a shell.
+    var shellWord: String {
+        let quoted = { (escapes: [Unicode.Scalar: String]) in unicodeScalars.map { escapes[$0] ?? String($0) }.joined() }
+        guard printable != self else { return "'\(quoted(["'": #"'\''"#]))'" }
+        return "$'\(quoted(["'": #"\'"#, "\\": #"\\"#]).printable)'"
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import NIOSSL
+import SavedFiles
 
 /// Whom to ask and as whom, and how answers are shown.
 struct ConnectionOptions: ParsableArguments {
@@ -65,9 +66,7 @@ struct ConnectionOptions: ParsableArguments {
         let environment = ProcessInfo.processInfo.environment
         var text = tokenFile == nil ? environment["RUSTFS_ADMIN_TOKEN"] : nil
         if text == nil, let file = tokenFile ?? environment["RUSTFS_ADMIN_TOKEN_FILE"] {
-            do { text = try String(contentsOfFile: file, encoding: .utf8) } catch {
-                throw .unreadableFile("The token file '\(file)' cannot be read: \(error.localizedDescription)")
-            }
+            text = try LocalFile.text(file)
         }
         guard let token = text?.trimmingCharacters(in: .whitespacesAndNewlines) else { return nil }
         // Anything else could not stand in a header field.
@@ -81,17 +80,17 @@ struct ConnectionOptions: ParsableArguments {
         var configuration = TLSConfiguration.makeClientConfiguration()
         let caCert = caCert ?? ProcessInfo.processInfo.environment["RUSTFS_ADMIN_CA_CERT"]
         do {
-            if let caCert { configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(caCert)) }
+            if let caCert { configuration.trustRoots = .certificates(try LocalFile.load(caCert, PEMFile.certificates)) }
             if let clientCert, let clientKey {
-                configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(clientCert).map { .certificate($0) }
-                configuration.privateKey = .privateKey(try NIOSSLPrivateKey(file: clientKey, format: .pem))
+                configuration.certificateChain = try LocalFile.load(clientCert, PEMFile.certificates).map { .certificate($0) }
+                configuration.privateKey = .privateKey(try LocalFile.load(clientKey, PEMFile.privateKey))
             }
             // Finds a key that does not fit its certificate now, and not at the first connection.
             if clientKey != nil { _ = try NIOSSLContext(configuration: configuration) }
             return configuration
         } catch {
             let files = [caCert, clientCert, clientKey].compactMap { $0 }.joined(separator: ", ")
-            throw .unreadableFile("The certificates or the key cannot be used (\(files)): \(error)")
+            throw error as? AdminFailure ?? .unreadableFile("The key does not fit the certificate (\(files)).")
         }
     }
 }

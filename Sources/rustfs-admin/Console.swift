@@ -1,16 +1,22 @@
 import Foundation
+import TextFormats
 
 /// Standard output has the answer, standard error whatever else there is to say.
+///
+/// Keys, names and messages come from others, and must not steer the terminal: their control characters are escaped here.
 enum Console {
     static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
     static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
 
-    static func write(_ line: String) { write(bytes: Array("\(line)\n".utf8)) }
-    static func write(bytes: [UInt8]) { write(bytes, to: STDOUT_FILENO) }
-    static func warn(_ line: String) { write(Array("\(line)\n".utf8), to: STDERR_FILENO) }
+    static func write(_ line: String) { write(Array("\(line)\n".printableLines.utf8), to: STDOUT_FILENO) }
+    /// - Parameter bytes: JSON, which means the same with the escapes.
+    static func write(bytes: [UInt8]) {
+        write(Array(String(decoding: bytes, as: UTF8.self).printableLines.utf8), to: STDOUT_FILENO)
+    }
+    static func warn(_ line: String) { write(Array("\(line)\n".printableLines.utf8), to: STDERR_FILENO) }
 
     /// In the place of the line that the cursor is in.
-    static func redraw(_ line: String) { write(Array("\r\u{1B}[K\(line)".utf8), to: STDERR_FILENO) }
+    static func redraw(_ line: String) { write(Array("\r\u{1B}[K\(line.printable)".utf8), to: STDERR_FILENO) }
 
     private static func write(_ bytes: [UInt8], to descriptor: Int32) {
         var rest = bytes[...]
@@ -30,7 +36,7 @@ enum Console {
                 "This asks for a confirmation, and there is no terminal to ask on: add --yes if it is meant. Nothing was changed."
             )
         }
-        write(Array("\(question) [y/N] ".utf8), to: STDERR_FILENO)
+        write(Array("\(question.printableLines) [y/N] ".utf8), to: STDERR_FILENO)
         let answer = readLine()?.trimmingCharacters(in: .whitespaces).lowercased()
         guard answer == "y" || answer == "yes" else { throw .usage("Nothing was changed.") }
     }

@@ -25,6 +25,10 @@ struct RustFSAdmin: AsyncParsableCommand {
     /// A node that goes away is an error of one request, not the end of the process.
     static func main() async {
         signal(SIGPIPE, SIG_IGN)
+        if let unknown = UnknownCommand(Array(CommandLine.arguments.dropFirst()), of: Self.self) {
+            Console.warn("rustfs-admin: \(unknown.message)")
+            exit(withError: ExitCode.usage)
+        }
         await main(nil)
     }
 }

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A table for people: columns as wide as they must be, two blanks between them, numbers to the right.
 struct TextTable {
     enum Alignment { case left, right }
@@ -12,7 +14,7 @@ struct TextTable {
     /// - Precondition: as many cells as there are columns.
     mutating func add(_ row: [String]) {
         precondition(row.count == columns.count, "a cell for each column")
-        rows.append(row)
+        rows.append(row.map(\.printable))
     }
 
     var lines: [String] {

@@ -1,3 +1,4 @@
+import SavedFiles
 import ServerSettings
 import Foundation
 import HTTPServer
@@ -54,6 +55,15 @@ enum TLSFileCheck {
                 report(.error, "\(section.path).\(key)", "'\(path)' cannot be used: \(reason)")
             }
         }
+        // Warnings only: all else works without these.
+        let ofWebhooks = configuration.notifications.webhooks.enumerated().map {
+            ("notifications.webhooks[\($0.offset)]", $0.element.authorityFile)
+        }
+        for case (let section, let path?) in ofWebhooks + [("read_through", configuration.readThrough?.authorityFile)] {
+            do { _ = try PEMFile.certificates(path) } catch {
+                report(.warning, "\(section).ca_file", "'\(path)' cannot be used: it \(error)")
+            }
+        }
     }
 
     private static func sections(_ configuration: ServerConfiguration) -> [Section] {
@@ -91,7 +101,7 @@ enum TLSFileCheck {
     /// Of a chain, the certificate that expires first counts. A file of authorities may well have some that are past.
     private static func checkExpiry(_ section: Section, _ report: ServerConfiguration.CheckReport) {
         let (key, path) = section.files[0]
-        guard key == "certificate_file", let path, let chain = try? NIOSSLCertificate.fromPEMFile(path),
+        guard key == "certificate_file", let path, let chain = try? PEMFile.certificates(path),
             let end = chain.map(\.notValidAfter).min()
         else { return }
         let date = Date(timeIntervalSince1970: Double(end))

@@ -24,8 +24,9 @@ struct NetworkAddressTests {
             ("localhost:-1", "no port number"), ("localhost:65536", "above 65535"), ("::1:9000", "needs brackets"),
             ("[::1:9000", "not closed"),
             ("[]:1", "not closed"), ("[host]:1", "no IPv6 address"), ("[::１]:1", "no IPv6 address"), ("a b:1", "no host name"),
-            ("http://a:1", "needs brackets"),
-            ("host:99999999999999999999", "no port number"), ("a/b:1", "no host name"), ("héllo:1", "no host name"),
+            ("http://a:1", "without http://"),
+            ("host:99999999999999999999", "no port number"), ("a/b:1", "without a path"), ("a*b:1", "no host name"),
+            ("héllo:1", "no host name"),
         ])
     func bad(text: String, reason: String) {
         do throws(AddressProblem) {

@@ -140,7 +140,7 @@ def test_a_mistyped_name_leaves_nothing_half_done(admin):
     assert "policy list" in admin("user", "create", "frank", "--policy", "readwriet", code=1)
     assert "NoSuchEntity" in admin("user", "create", "frank", "--group", "nobody", code=1)
     assert "NoSuchEntity" in admin("user", "info", "frank", code=1)
-    assert "cannot be read" in admin("policy", "create", "p", "/no/such/file", code=66)
+    assert "cannot be opened" in admin("policy", "create", "p", "/no/such/file", code=66)
 
 
 def test_why_something_is_denied(admin):

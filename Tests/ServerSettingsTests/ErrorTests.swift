@@ -26,7 +26,7 @@ struct ErrorTests {
             "s3:\n  users:\n    - {access_key: abc, secret_key: 12345678, canonical_id: a, display_name: b, rank: c}",
             "t.yaml:3: s3.users[0].rank: unknown key"
         ),
-        ("<<: {data_dir: x}", "t.yaml:1: <<: unknown key"),
+        ("'<<': {data_dir: x}", "t.yaml:1: <<: unknown key"),
         ("colours: red", "t.yaml:1: colours: unknown key; known here: data_dir, s3, admin"),
         // Wrong types.
         ("s3: [1]", "t.yaml:1: s3: must hold keys and values, not a list"),
@@ -162,7 +162,7 @@ struct ErrorTests {
             "node_id: 1", "node_id: 1\n    join: 'true'",
             "t.yaml:9: metadata.replication.join: is 'true'; it must be true or false"
         ),
-        ("node_id: 1", "node_id: 1\n    join: yes", "t.yaml:9: metadata.replication.join: is 'yes'; it must be true or false"),
+        ("node_id: 1", "node_id: 1\n    join: 1", "t.yaml:9: metadata.replication.join: is '1'; it must be true or false"),
         (
             "id: 3", "id: 2",
             "t.yaml:7: metadata.replication.nodes[2].id: the id 2 is used twice, also by metadata.replication.nodes[1].id"
@@ -420,7 +420,7 @@ struct UnreadableFileTests {
     @Test("Bytes that are not UTF-8, with the line")
     func notText() throws {
         try withFile(Array("a: b\nc: ".utf8) + [0xFF]) { path in
-            #expect(error(loading: path) == "\(path):2: is not UTF-8 text (in this line or below)")
+            #expect(error(loading: path) == "\(path):2: is not UTF-8 text (line 2, column 4); save it as UTF-8")
         }
     }
 

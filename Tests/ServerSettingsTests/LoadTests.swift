@@ -225,7 +225,7 @@ struct LoadTests {
     @Test(
         "Text is taken as it is written, also where YAML would see a number or a truth value",
         arguments: [
-            ("access_key: 0123", "0123"), ("access_key: yes", "yes"), ("access_key: '  quoted'", nil),
+            ("access_key: 0123", "0123"), ("access_key: yes", "yes"), ("access_key: 'two words'", nil),
             ("access_key: 1e5", "1e5"),
         ])
     func textIsLiteral(line: String, expected: String?) throws {

@@ -26,15 +26,25 @@ package struct CORSConfiguration: Sendable, Equatable {
     package init(_ document: XMLElement) throws(S3Error) {
         rules = []
         for element in document.children where element.name == "CORSRule" { rules.append(try Self.rule(element)) }
-        guard (1...Self.ruleCountMax).contains(rules.count), rules.count == document.children.count else { throw .malformedXML }
+        if let other = document.children.first(where: { $0.name != "CORSRule" }) {
+            throw Self.malformed("A CORS configuration has only CORSRule elements, not \(other.name.prefix(64)).")
+        }
+        guard (1...Self.ruleCountMax).contains(rules.count) else {
+            throw Self.malformed("A CORS configuration must have 1 to \(Self.ruleCountMax) rules; this one has \(rules.count).")
+        }
     }
+
+    /// The code that S3 has for it, with the cause.
+    private static func malformed(_ message: String) -> S3Error { S3Error("MalformedXML", .badRequest, message) }
 
     private static func rule(_ element: XMLElement) throws(S3Error) -> Rule {
         var rule = Rule(id: nil, origins: [], methods: [], headers: [], exposedHeaders: [], maxAgeSeconds: nil)
         for child in element.children {
             let value = child.trimmedText
             switch child.name {
-            case "ID" where rule.id == nil && value.utf8.count <= 255: rule.id = value
+            case "ID" where rule.id == nil:
+                guard value.utf8.count <= 255 else { throw malformed("The ID of a CORS rule has at most 255 bytes.") }
+                rule.id = value
             case "AllowedOrigin": rule.origins.append(try pattern(value, "AllowedOrigin"))
             case "AllowedMethod":
                 guard methods.contains(value) else {
@@ -49,12 +59,16 @@ package struct CORSConfiguration: Sendable, Equatable {
                 }
                 rule.exposedHeaders.append(value)
             case "MaxAgeSeconds" where rule.maxAgeSeconds == nil:
-                guard let seconds = UInt32(value) else { throw .malformedXML }
+                guard let seconds = UInt32(value) else {
+                    throw malformed("MaxAgeSeconds must be a whole number from 0 to \(UInt32.max).")
+                }
                 rule.maxAgeSeconds = seconds
-            default: throw .malformedXML
+            default: throw malformed("A CORS rule has an unknown or repeated element: \(child.name.prefix(64)).")
             }
         }
-        guard !rule.origins.isEmpty, !rule.methods.isEmpty else { throw .malformedXML }
+        guard !rule.origins.isEmpty, !rule.methods.isEmpty else {
+            throw malformed("Every CORS rule needs an AllowedOrigin and an AllowedMethod.")
+        }
         return rule
     }
 
@@ -62,7 +76,9 @@ package struct CORSConfiguration: Sendable, Equatable {
         guard text.utf8.count(where: { $0 == UInt8(ascii: "*") }) <= 1 else {
             throw .invalidRequest("\(element) \"\(text)\" can not have more than one wildcard.")
         }
-        guard !text.isEmpty, isHeaderText(text) else { throw .malformedXML }
+        guard !text.isEmpty, isHeaderText(text) else {
+            throw malformed("Each \(element) must be one value of visible ASCII characters, without spaces.")
+        }
         return text
     }
 

@@ -1,11 +1,12 @@
 package import Metadata
+import TextFormats
 
 extension Moment {
-    /// An index of the log, or a time as RFC 3339 has it.
+    /// An index of the log, or a time with its zone.
     package init?(_ text: String) {
         if let index = UInt64(text) {
             self = .index(index)
-        } else if let time = ISODate.milliseconds(text) {
+        } else if let time = ISODate.milliseconds(text) ?? WrittenTime.rfc3339(text).flatMap(ISODate.milliseconds) {
             self = .time(time)
         } else {
             return nil

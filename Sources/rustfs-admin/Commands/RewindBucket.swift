@@ -1,6 +1,7 @@
 import AdminDocuments
 import ArgumentParser
 import NIOHTTP1
+import TextFormats
 
 struct BucketCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,8 +20,8 @@ struct RewindBucket: AdminCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Option(help: "The bucket.")
-    var bucket: String
+    @Option(help: "The bucket: its name, or s3://name/prefix.")
+    var bucket: BucketArgument
 
     @Option(help: "Only keys that begin like this.")
     var prefix = ""
@@ -41,8 +42,14 @@ struct RewindBucket: AdminCommand {
     private static let keysShownMax = 10
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        var rewind = Rewind(bucket: bucket, prefix: prefix, to: to, isDone: yes)
-        var request = RewindRequest(bucket: bucket, prefix: prefix, to: to, index: nil, after: nil, perform: false)
+        guard !WrittenTime.lacksZone(to) else {
+            throw .usage("'\(to)' has no time zone; add Z for UTC, or an offset like +01:00.")
+        }
+        let prefix = try bucket.prefix(or: prefix)
+        var rewind = Rewind(bucket: bucket.name, prefix: prefix, to: to, isDone: yes)
+        // Nodes of earlier releases know only this spelling.
+        let moment = WrittenTime.rfc3339(to) ?? to
+        var request = RewindRequest(bucket: bucket.name, prefix: prefix, to: moment, index: nil, after: nil, perform: false)
         if yes {
             // The index first, by a request that changes nothing: only with it can one whose answer was lost be repeated.
             request.index = try await ask(request, client).index
@@ -143,7 +150,7 @@ private struct Rewind: Encodable {
                 shown.add([outcome.text, Amount.bytes(key.bytes), AccessValue.text(key.key).cell])
             }
         }
-        let undoing = "rustfs-admin bucket rewind --bucket \(bucket) --prefix '\(prefix)' --to \(index) --yes"
+        let undoing = "rustfs-admin bucket rewind --bucket \(bucket) --prefix \(prefix.shellWord) --to \(index) --yes"
         let changeCount = bringBack.keys + replace.keys + remove.keys
         let end =
             if changeCount == 0 {

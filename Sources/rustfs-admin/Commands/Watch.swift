@@ -15,7 +15,7 @@ struct Watch: AdminCommand {
     @OptionGroup var connection: ConnectionOptions
 
     @Option(help: "Only changes in this bucket.")
-    var bucket: String?
+    var bucket: BucketArgument?
 
     @Option(help: "Only changes of keys with this prefix.")
     var prefix = ""
@@ -31,9 +31,10 @@ struct Watch: AdminCommand {
     }
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
+        let prefix = try bucket?.prefix(or: prefix) ?? prefix
         var place = after.map { "after=\($0)" } ?? (fromOldest ? "from=oldest" : "")
         while !Task.isCancelled {
-            let query = [place, "wait_ms=\(Self.waitSeconds * 1000)", bucket.map { "bucket=\($0)" } ?? ""]
+            let query = [place, "wait_ms=\(Self.waitSeconds * 1000)", bucket.map { "bucket=\($0.name)" } ?? ""]
             let target = "/metadata/changes?" + query.filter { !$0.isEmpty }.joined(separator: "&")
             let bytes = try await client.ask(.GET, target, seconds: seconds() + Self.waitSeconds)
             let document = try AdminClient.decode(ChangesDocument.self, bytes)

@@ -181,7 +181,7 @@ struct ParsingTests {
         for moment in [nil, Moment("2026-12-24T18:00:01Z"), Moment("7")] {
             #expect(throws: S3Error.self) { try ContinuationToken.decode(token, of: moment) }
         }
-        for text in ["", "-1", "yesterday", "2026-12-24", "2026-12-24 18:00:00Z", "7.5"] { #expect(Moment(text) == nil) }
+        for text in ["", "-1", "yesterday", "2026-12-24", "2026-12-24 18:00:00", "7.5"] { #expect(Moment(text) == nil) }
     }
 
     @Test(

@@ -1,6 +1,7 @@
 import AdminDocuments
 import ArgumentParser
 import Foundation
+import TextFormats
 
 struct KeyCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -49,7 +50,7 @@ struct CreateKey: AccessCommand {
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         var secret: String?
         if let secretKeyFile {
-            secret = try LocalFile.text(secretKeyFile).trimmingCharacters(in: .whitespacesAndNewlines)
+            secret = try LocalFile.text(secretKeyFile)
         }
         let answer = try await iam.call(
             "CreateAccessKey",
@@ -71,6 +72,10 @@ private enum Expiration {
     /// - Parameter text: `12h`, `90d`, or a time, which the server reads.
     @Sendable
     static func time(_ text: String) throws -> String {
+        if let time = WrittenTime.rfc3339(text) { return time }
+        guard !WrittenTime.lacksZone(text) else {
+            throw ValidationError("add a time zone: Z for UTC, or an offset like +01:00")
+        }
         if text.contains("-") { return text }
         guard let seconds = text.last.flatMap({ secondsByUnit[$0] }), let count = Int(text.dropLast()),
             (1...countMax).contains(count)

@@ -27,7 +27,7 @@ struct CreatePolicy: AccessCommand {
     @OptionGroup var options: AccessOptions
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
-        let parameters = ["PolicyName": name, "PolicyDocument": try LocalFile.text(file), "Description": description]
+        let parameters = ["PolicyName": name, "PolicyDocument": try LocalFile.policy(file), "Description": description]
         let answer: AccessValue
         do throws(AdminFailure) { answer = try await iam.call("CreatePolicy", parameters) } catch {
             throw error.adding("`rustfs-admin policy update` gives it another document.", to: "EntityAlreadyExists")
@@ -53,7 +53,7 @@ struct UpdatePolicy: AccessCommand {
     @OptionGroup var options: AccessOptions
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
-        let document = try LocalFile.text(file)
+        let document = try LocalFile.policy(file)
         let arn = try await iam.ownPolicy(name)
         let parameters = ["PolicyArn": arn, "PolicyDocument": document, "SetAsDefault": "true"]
         let answer: AccessValue

@@ -27,7 +27,7 @@ struct CreateRole: AccessCommand {
     @OptionGroup var options: AccessOptions
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
-        let document = try LocalFile.text(file)
+        let document = try LocalFile.policy(file)
         let policies = try await iam.existingPolicies(policy)
         let role = IAMIdentity(kind: .role, name: name)
         let answer = try await iam.call(
@@ -53,7 +53,7 @@ struct UpdateRole: AccessCommand {
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         let answer = try await iam.call(
-            "UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": try LocalFile.text(file)])
+            "UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": try LocalFile.policy(file)])
         show(answer, "Role \(name) has the new trust policy.")
     }
 }

@@ -72,7 +72,7 @@ struct SimulateAccess: AccessCommand {
             let isARN = name == "*" || name.hasPrefix("arn:")
             parameters["ResourceArns.member.\(index + 1)"] = isARN ? name : "arn:aws:s3:::\(name)"
         }
-        if let bucketPolicy { parameters["ResourcePolicy"] = try LocalFile.text(bucketPolicy) }
+        if let bucketPolicy { parameters["ResourcePolicy"] = try LocalFile.policy(bucketPolicy) }
         let results = try await iam.list("SimulatePrincipalPolicy", "EvaluationResults", parameters)
         show(
             "EvaluationResults", results,

@@ -1,7 +1,7 @@
 /// Which of several names was probably meant.
-struct NameSuggestion {
-    /// The closest candidate that at most a third of the letters (and at least two) away, or `nil`.
-    static func closest(to name: String, among candidates: some Sequence<String>) -> String? {
+package enum NameSuggestion {
+    /// The closest candidate that is at most a third of the letters (and at least two) away, or `nil`.
+    package static func closest(to name: String, among candidates: some Sequence<String>) -> String? {
         let allowed = max(2, name.count / 3)
         var best: (name: String, distance: Int)?
         for candidate in candidates {
@@ -14,7 +14,7 @@ struct NameSuggestion {
     }
 
     /// Insertions, removals, replacements and swaps of neighbours that turn one into the other (restricted Damerau–Levenshtein).
-    static func distance(from first: String, to second: String) -> Int {
+    package static func distance(from first: String, to second: String) -> Int {
         let a = Array(first.utf8)
         let b = Array(second.utf8)
         var twoBack = [Int](repeating: 0, count: b.count + 1)

@@ -1,0 +1,45 @@
+import Glibc
+package import TextFormats
+
+/// A file that a person has saved, read whole: a configuration, a policy, a secret, a key or a certificate. Reading blocks.
+///
+/// Unsafe are the calls of the system: they get a path that ends, and as many bytes as the chunk has.
+package struct SavedFile {
+    /// Why a file cannot be used, to be read after its name. Never has any of its content.
+    package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
+        package var description: String
+        package var place: TextPlace?
+    }
+
+    private(set) var bytes: [UInt8] = []
+
+    package init(_ path: String, byteCountMax: Int) throws(Problem) {
+        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw Problem(description: "cannot be opened: \(Self.systemReason)") }
+        defer { close(descriptor) }
+        try self.init(descriptor: descriptor, byteCountMax: byteCountMax)
+    }
+
+    /// Reads to the end, also of a pipe.
+    package init(descriptor: Int32, byteCountMax: Int) throws(Problem) {
+        var chunk = [UInt8](repeating: 0, count: 64 << 10)
+        while true {
+            let count = unsafe read(descriptor, &chunk, chunk.count)
+            if count < 0 && errno == EINTR { continue }
+            guard count >= 0 else { throw Problem(description: "cannot be read: \(Self.systemReason)") }
+            guard count > 0 else { return }
+            bytes += chunk[..<count]
+            guard bytes.count <= byteCountMax else {
+                throw Problem(description: "is larger than \(byteCountMax) bytes; is it the right file?")
+            }
+        }
+    }
+
+    /// Whatever Unicode encoding it has, and without a byte order mark.
+    package func text() throws(Problem) -> String {
+        do { return try SavedText.decode(bytes) } catch { throw Problem(description: error.description, place: error.place) }
+    }
+
+    /// Of the last call that failed, in the words of the system.
+    package static var systemReason: String { unsafe String(cString: strerror(errno)) }
+}
