@@ -11,7 +11,9 @@ package enum S3HeaderPolicy {
         /// Of a repeated one the first.
         private(set) var host, contentLength: String?
         private(set) var authentication = AuthenticationHeaders()
-        /// Without the two, and without those that mean nothing once a request is authenticated.
+        /// Without the two, and without those that mean nothing once a request is authenticated. The lines of a repeated header are
+        /// joined by commas, as they are for the signature, so that policies and operations see just what was signed. Only those that
+        /// `check` refuses stay apart.
         var rest = HTTPHeaders()
 
         init(_ headers: HTTPHeaders) {
@@ -23,7 +25,11 @@ package enum S3HeaderPolicy {
                     if case nil = contentLength { contentLength = value }
                 } else if !authentication.take(name, value), !isSpent(name) {
                     if kept.isEmpty { kept.reserveCapacity(headers.count) }
-                    kept.append((name, value))
+                    if let place = kept.firstIndex(where: { ASCIICase.equal($0.0, name) }), !hasOneValue(name.lowercased()) {
+                        kept[place].1 += "," + value
+                    } else {
+                        kept.append((name, value))
+                    }
                 }
             }
             if !kept.isEmpty { rest = HTTPHeaders(kept) }
@@ -41,8 +47,21 @@ package enum S3HeaderPolicy {
         }
     }
 
-    /// - Throws: `NotImplemented` naming the header; `InvalidArgument` for one that stands there twice, so that policies and operations see
-    ///   the same of it.
+    /// Headers that are no lists, and whose joined lines could pass for a value or be ignored. Others, such as a checksum or a length, are
+    /// refused when their value is read.
+    private static func hasOneValue(_ lowercased: String) -> Bool {
+        switch lowercased {
+        case "x-amz-acl", "x-amz-checksum-mode", "x-amz-client-token", "x-amz-copy-source",
+            "x-amz-copy-source-if-modified-since", "x-amz-copy-source-if-unmodified-since", "x-amz-metadata-directive",
+            "x-amz-object-ownership", "x-amz-rename-source", "x-amz-rename-source-if-modified-since",
+            "x-amz-rename-source-if-unmodified-since", "x-amz-storage-class", "x-amz-tagging", "x-amz-tagging-directive",
+            "x-amz-website-redirect-location":
+            true
+        default: false
+        }
+    }
+
+    /// - Throws: `NotImplemented` naming the header; `InvalidArgument` for one that has a single value and stands there twice.
     package static func check(_ headers: HTTPHeaders) throws(S3Error) {
         for (name, value) in headers where ASCIICase.hasPrefix(name, "x-amz-") {
             let name = name.lowercased()
@@ -53,10 +72,7 @@ package enum S3HeaderPolicy {
                 if value != "OFF" { throw .notImplemented(header: name, value: value) }
             case "x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date", "x-amz-write-offset-bytes":
                 throw .notImplemented(header: name, value: value)
-            case "x-amz-acl", "x-amz-copy-source", "x-amz-metadata-directive", "x-amz-object-ownership", "x-amz-storage-class",
-                "x-amz-tagging", "x-amz-tagging-directive", "x-amz-website-redirect-location":
-                if headers[name].count > 1 { throw .repeated(name) }
-            case _ where name.hasPrefix("x-amz-grant-"): if headers[name].count > 1 { throw .repeated(name) }
+            case _ where hasOneValue(name): if headers[name].count > 1 { throw .repeated(name) }
             default:
                 if refusedPrefixes.contains(where: { name.hasPrefix($0) }) { throw .notImplemented(header: name) }
             }

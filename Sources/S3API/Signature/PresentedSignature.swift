@@ -17,11 +17,16 @@ package struct AuthenticationHeaders: Sendable {
     /// - Returns: whether the header is of no use to operations and policies.
     @inline(__always)
     mutating func take(_ name: String, _ value: String) -> Bool {
-        func keep(in field: inout String?) { if case nil = field { field = value } }
+        // Repeated lines are joined, as for the signature. The result is no valid date, hash or token.
+        func keep(in field: inout String?) {
+            if case nil = field { field = value } else { field? += "," + value }
+        }
         // The length rules most headers out.
         switch name.utf8.count {
         case 10 where ASCIICase.equal(name, "x-amz-date"): keep(in: &amazonDate)
-        case 13 where ASCIICase.equal(name, "authorization"): keep(in: &authorization)
+        case 13 where ASCIICase.equal(name, "authorization"):
+            // It is not signed, and only the first one is ever looked at.
+            if case nil = authorization { authorization = value }
         case 20 where ASCIICase.equal(name, "x-amz-content-sha256"): keep(in: &contentHash)
         case 4 where ASCIICase.equal(name, "date"):
             keep(in: &date)

@@ -82,11 +82,10 @@ struct PresentedVersion2Signature: Sendable {
     /// The texts that may have been signed: the path is as sent, but botocore signs `/bucket/` where it sends `/bucket`.
     ///
     /// - Parameter headers: with those that stand in the query of a presigned URL.
-    /// - Throws: `AccessDenied` for headers that the signature does not cover, or that another request with the same signature
-    ///   can have.
+    /// - Throws: `AccessDenied` for headers that the signature does not cover.
     func stringsToSign(method: HTTPMethod, target: S3Target, headers: HTTPHeaders) throws(S3Error) -> [[UInt8]] {
         var text = Array(method.rawValue.utf8)
-        for value in [headers.first(name: "content-md5"), headers.first(name: "content-type"), date] {
+        for value in [headers.joined(name: "content-md5"), headers.joined(name: "content-type"), date] {
             text.append(UInt8(ascii: "\n"))
             text.append(contentsOf: (value ?? "").utf8)
         }
@@ -101,13 +100,15 @@ struct PresentedVersion2Signature: Sendable {
         return [text + query, text + "/".utf8 + query]
     }
 
-    /// Every header of S3, in the order of their names.
+    /// Every header of S3, in the order of their names. The lines of a repeated one are joined by commas.
     private static func signedHeaders(_ headers: HTTPHeaders) throws(S3Error) -> [(name: String, value: String)] {
         var signed: [String: String] = [:]
         var unsigned: [String] = []
         for (name, value) in headers where SignedHeaders.mustCover(name) {
             let name = name.lowercased()
-            if !name.hasPrefix("x-amz-") || signed.updateValue(value, forKey: name) != nil { unsigned.append(name) }
+            if !name.hasPrefix("x-amz-") { unsigned.append(name) }
+            let joined = signed[name].map { "\($0),\(value)" } ?? value
+            signed[name] = joined
         }
         guard unsigned.isEmpty else { throw .headersNotSigned(unsigned) }
         return signed.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }

@@ -29,17 +29,19 @@ package enum PresignedHeaders {
             names.append(name)
         }
         if names.isEmpty { return headers }
-        var sent: Set<String> = []
+        var sent: [String: String] = [:]
         for (name, value) in headers {
             let name = name.lowercased()
-            guard let signed = values[name] else { continue }
-            guard value == signed else {
-                throw .invalidArgument("The header \(name) is not the one in the presigned URL.", name: name, value: value)
-            }
-            sent.insert(name)
+            let joined = sent[name].map { "\($0),\(value)" } ?? value
+            sent[name] = joined
         }
         var merged = headers
-        for name in names where !sent.contains(name) { merged.add(name: name, value: values[name] ?? "") }
+        for name in names {
+            if sent[name] == nil { merged.add(name: name, value: values[name] ?? "") }
+            if let value = sent[name], value != values[name] {
+                throw .invalidArgument("The header \(name) is not the one in the presigned URL.", name: name, value: value)
+            }
+        }
         return merged
     }
 

@@ -71,13 +71,12 @@ package struct SignedHeaders: Sendable {
                 continue
             }
             let isCanonical = Self.isCanonical(value)
-            guard case .some = values[place] else {
-                if !isCanonical, Self.mustCover(name), !Self.isText(name) { unsigned.append(name.lowercased()) }
+            if !isCanonical, Self.mustCover(name), !Self.isText(name) { unsigned.append(name.lowercased()) }
+            if case .some = values[place] {
+                values[place]? += "," + Self.trimmed(value)
+            } else {
                 values[place] = isCanonical ? value : Self.trimmed(value)
-                continue
             }
-            if Self.mustCover(name) { unsigned.append(name.lowercased()) }
-            values[place]? += "," + Self.trimmed(value)
         }
     }
 
@@ -119,6 +118,14 @@ package struct SignedHeaders: Sendable {
             previous = byte
         }
         return value.isEmpty || previous != UInt8(ascii: " ")
+    }
+}
+
+extension HTTPHeaders {
+    /// The value of a header, with repeated lines joined as they are for signatures. Nil: it is not there.
+    func joined(name: String) -> String? {
+        let values = self[name]
+        return values.isEmpty ? nil : values.joined(separator: ",")
     }
 }
 

@@ -52,14 +52,13 @@ struct SignatureRefusalTests {
         #expect(verify(.PUT, Self.target, headers)?.code == "SignatureDoesNotMatch")
         headers = try signed()
         headers.add(name: name, value: "again")
-        let expected = name.hasPrefix("x-amz-") ? "AccessDenied" : "SignatureDoesNotMatch"
-        #expect(verify(.PUT, Self.target, headers)?.code == expected)
+        #expect(verify(.PUT, Self.target, headers)?.code == "SignatureDoesNotMatch")
     }
 
-    /// Whoever held a presigned URL for a copy could copy another object: the signature joins repeated headers and blanks.
+    /// Whoever held a presigned URL for a copy could copy another object: the signature joins blanks.
     @Test(
-        "What was signed as one value is not taken in two parts, or with other blanks",
-        arguments: [("/abc/report,public", ["/abc/report", "public"]), ("/abc/a b", ["/abc/a  b"])])
+        "What was signed is not taken with other blanks, in whichever line they are",
+        arguments: [("/abc/a b", ["/abc/a  b"]), ("/abc/a,b c", ["/abc/a", "b  c"])])
     func ambiguity(signed value: String, sent: [String]) throws {
         var headers = try TestSigner().sign(.PUT, Self.target, headers: ["x-amz-copy-source": value])
         #expect(verify(.PUT, Self.target, headers) == nil)

@@ -109,11 +109,11 @@ struct Version2Tests {
         #expect(try verify(.GET, key, ["Host": "h"])?.code == "SignatureDoesNotMatch")
     }
 
-    @Test("A header that cannot be signed, or can be read in two ways, is refused")
+    @Test("Repeated lines are signed as one, and a header that cannot be signed is refused")
     func unsigned() throws {
         let url = presigned("/bucket/key", "PUT\n\n\n1175139620\nx-amz-meta-a:b,c\n/bucket/key")
         #expect(try verify(.PUT, url, ["Host": "h", "x-amz-meta-a": "b,c"]) == nil)
-        #expect(try verify(.PUT, url, ["Host": "h", "x-amz-meta-a": "b", "X-Amz-Meta-A": "c"])?.code == "AccessDenied")
+        #expect(try verify(.PUT, url, ["Host": "h", "x-amz-meta-a": "b", "X-Amz-Meta-A": "c"]) == nil)
         let refused = try verify(
             .PUT, url, ["Host": "h", "x-amz-meta-a": "b,c", "X-Rustfs-Write-Consistency": "eventual"])
         #expect(refused?.details == [S3Error.Detail("HeadersNotSigned", "x-rustfs-write-consistency")])
