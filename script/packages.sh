@@ -31,7 +31,7 @@ install_packages() {
 
 # What the Swift toolchain needs from Debian 12 to compile and link this package.
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
-build_packages=(librocksdb-dev libjemalloc-dev libxml2 zlib1g-dev libstdc++-12-dev libc6-dev binutils git)
+build_packages=(librocksdb-dev libjemalloc-dev libxxhash-dev libxml2 zlib1g-dev libstdc++-12-dev libc6-dev binutils git)
 if [[ $(uname -m) == x86_64 ]]; then build_packages+=(bolt-19); fi
 
 # make_venv DIRECTORY REQUIREMENTS: a Python environment with these packages, made anew when the list has changed.

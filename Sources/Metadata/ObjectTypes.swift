@@ -30,6 +30,37 @@ package enum ChecksumAlgorithm: UInt8, Sendable, CaseIterable {
     case sha1 = 3
     case sha256 = 4
     case crc64nvme = 5
+    case sha512 = 6
+    case md5 = 7
+    case xxhash64 = 8
+    case xxhash3 = 9
+    case xxhash128 = 10
+
+    /// Bytes of a digest.
+    package var digestByteCount: Int {
+        switch self {
+        case .crc32, .crc32c: 4
+        case .crc64nvme, .xxhash64, .xxhash3: 8
+        case .md5, .xxhash128: 16
+        case .sha1: 20
+        case .sha256: 32
+        case .sha512: 64
+        }
+    }
+
+    /// The kind of a multipart object's checksum if the client names none.
+    package var defaultKind: ObjectChecksum.Kind { self == .crc64nvme ? .fullObject : .composite }
+
+    /// Whether a multipart object can have a checksum of that kind. Only a CRC of the whole can be made from those of the parts.
+    package func supports(_ kind: ObjectChecksum.Kind) -> Bool { kind == defaultKind || self == .crc32 || self == .crc32c }
+
+    /// Whether it may be stored only with `StoredFeature.moreChecksums`.
+    package var needsMoreChecksums: Bool {
+        switch self {
+        case .crc32, .crc32c, .sha1, .sha256, .crc64nvme: false
+        case .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: true
+        }
+    }
 }
 
 /// A checksum of an object or a part as S3 stores and returns it.
@@ -43,13 +74,21 @@ package struct ObjectChecksum: Hashable, Sendable {
 
     package var algorithm: ChecksumAlgorithm
     package var kind: Kind
-    /// The digest's raw bytes, big-endian (4, 8, 20 or 32 of them).
+    /// The digest's raw bytes, big-endian.
     package var digest: [UInt8]
 
     package init(algorithm: ChecksumAlgorithm, kind: Kind, digest: [UInt8]) {
         self.algorithm = algorithm
         self.kind = kind
         self.digest = digest
+    }
+
+    /// The CRC64NVME of all bytes, which is what an object gets if its client asks for no checksum.
+    package init(crc64: UInt64) {
+        let digest = [UInt8](byteCountMax: 8) { bytes in
+            for shift in stride(from: 56, through: 0, by: -8) { bytes.append(UInt8(truncatingIfNeeded: crc64 >> shift)) }
+        }
+        self.init(algorithm: .crc64nvme, kind: .fullObject, digest: digest)
     }
 }
 
@@ -232,12 +271,15 @@ package struct ObjectPart: Hashable, Sendable {
     package var size: UInt64
     package var etag: ETag
     package var checksum: ObjectChecksum?
+    /// See `PutPart.crc64`.
+    package var crc64: UInt64?
 
-    package init(number: UInt16, size: UInt64, etag: ETag, checksum: ObjectChecksum?) {
+    package init(number: UInt16, size: UInt64, etag: ETag, checksum: ObjectChecksum?, crc64: UInt64? = nil) {
         self.number = number
         self.size = size
         self.etag = etag
         self.checksum = checksum
+        self.crc64 = crc64
     }
 }
 

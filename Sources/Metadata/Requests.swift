@@ -584,10 +584,15 @@ package struct PutPart: Hashable, Sendable {
     /// The part's MD5 (`partCount` 0).
     package var etag: ETag
     package var checksum: ObjectChecksum?
+    /// The part's CRC64NVME, in an upload without an algorithm. If all parts have one, the object gets its default checksum from them.
+    /// It is separate from `checksum`, where the client may have chosen another algorithm. Needs `StoredFeature.moreChecksums`.
+    package var crc64: UInt64?
 
     package init(
-        upload: MultipartUploadReference, number: UInt16, body: ObjectBody, etag: ETag, checksum: ObjectChecksum?
+        upload: MultipartUploadReference, number: UInt16, body: ObjectBody, etag: ETag, checksum: ObjectChecksum?,
+        crc64: UInt64? = nil
     ) {
+        self.crc64 = crc64
         self.upload = upload
         self.number = number
         self.body = body

@@ -33,7 +33,7 @@ extension MetadataService {
                 .uploadPart, by: try await newestCaller(context), of: target.upload, query: [("partNumber", "\(target.number)")]
             )
             let request = try await admitted(head, body: messages) { if case .data(let data)? = $0.part { data } else { nil } }
-            let part = try await s3.operations.storePart(request)
+            let part = try await s3.operations.storePart(request).part
             return .with {
                 $0.part = RPCPart(part.number, part.etag, size: part.size)
                 $0.appliedIndex = appliedIndex

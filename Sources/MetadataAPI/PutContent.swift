@@ -7,6 +7,8 @@ import S3API
 struct PutContent: Sendable {
     var body: ObjectBody
     var etag: ETag
+    /// Nil for a body in another store.
+    var checksum: ObjectChecksum?
 
     /// - Throws: `EntityTooLarge`, `InvalidArgument`.
     init(_ message: RPCPutObjectRequest) throws(S3Error) {
@@ -16,10 +18,11 @@ struct PutContent: Sendable {
                     proposed: UInt64(message.data.count), byteCountMax: UInt64(ObjectBody.inlineByteCountMax))
             }
             let bytes = ByteBuffer(bytes: message.data)
-            var hasher = ContentHasher(md5: true, checksum: nil)
+            var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
             hasher.update(bytes)
             guard let etag = hasher.etag else { preconditionFailure("the hasher was made for the tag") }
             (body, self.etag) = (.inline(bytes), etag)
+            checksum = hasher.objectChecksum
             return
         }
         guard (1...ObjectBody.externalByteCountMax).contains(external.description_p.count) else {
@@ -51,6 +54,8 @@ extension MetadataService {
 
     /// What the PutObject of S3 with that head asks of the engine.
     func put(_ content: PutContent, _ request: S3Request) throws(S3Error) -> PutObject {
+        var request = request
+        request.body = .collected(ByteBuffer(), S3BodyDigests(md5: [], checksum: content.checksum))
         guard case .put(let put) = try s3.operations.answer(request) else {
             preconditionFailure("a small body is put at once")
         }

@@ -16,10 +16,18 @@ extension MetadataOperation.Payload {
 extension MetadataChange {
     fileprivate var neededVersion: ClusterVersion {
         switch self {
-        case .putObject(let request): request.body.neededVersion
-        case .putPart(let request): request.body.neededVersion
-        case .deleteObject, .updateMetadata, .deleteBucket, .setBucketVersioning, .createMultipartUpload,
-            .completeMultipartUpload, .abortMultipartUpload, .setObjectTagging, .setBucketTagging, .abandonBodies:
+        case .putObject(let request): max(request.body.neededVersion, request.checksum?.algorithm.neededVersion ?? .first)
+        case .putPart(let request):
+            max(
+                request.body.neededVersion, request.checksum?.algorithm.neededVersion ?? .first,
+                request.crc64 == nil ? .first : .moreChecksums)
+        case .createMultipartUpload(let request): request.checksumAlgorithm?.neededVersion ?? .first
+        case .completeMultipartUpload(let request):
+            request.parts.reduce(request.checksum?.algorithm.neededVersion ?? .first) {
+                max($0, $1.checksum?.algorithm.neededVersion ?? .first)
+            }
+        case .deleteObject, .updateMetadata, .deleteBucket, .setBucketVersioning, .abortMultipartUpload, .setObjectTagging,
+            .setBucketTagging, .abandonBodies:
             .first
         // With any document it is another type of operation, which is newer than some kinds of documents.
         case .createBucket(let request):
@@ -40,6 +48,10 @@ extension ObjectBody {
         case .external: .changeFeed
         }
     }
+}
+
+extension ChecksumAlgorithm {
+    fileprivate var neededVersion: ClusterVersion { needsMoreChecksums ? .moreChecksums : .first }
 }
 
 extension BucketDocumentKind {

@@ -175,10 +175,13 @@ package struct S3BodyDigests: Sendable, Equatable {
     package var md5: [UInt8]
     /// The additional checksum that was asked for (header, trailer or `x-amz-sdk-checksum-algorithm`), already verified where the client gave its value.
     package var checksum: ObjectChecksum?
+    /// The CRC64NVME of a part, and of an object for which no checksum was asked.
+    package var crc64: UInt64?
 
-    package init(md5: [UInt8], checksum: ObjectChecksum?) {
+    package init(md5: [UInt8], checksum: ObjectChecksum?, crc64: UInt64? = nil) {
         self.md5 = md5
         self.checksum = checksum
+        self.crc64 = crc64
     }
 }
 

@@ -52,6 +52,7 @@ package struct StandInDigest: Sendable, Sequence, Equatable {
 }
 
 package typealias SHA256 = StandInHash
+package typealias SHA512 = StandInHash
 package typealias SHA256Digest = StandInDigest
 
 package enum Insecure {

@@ -43,4 +43,15 @@ void cchecksum_siphash128_update(cchecksum_siphash128_state *state, const void *
 // Leaves the state as it was.
 cchecksum_hash128 cchecksum_siphash128_finish(const cchecksum_siphash128_state *state);
 
+// The xxHash family, with seed 0. `state` has `cchecksum_xxhash_state_size()` bytes of any alignment, and may be copied.
+#define CCHECKSUM_XXH64 0
+#define CCHECKSUM_XXH3_64 1
+#define CCHECKSUM_XXH3_128 2
+
+size_t cchecksum_xxhash_state_size(void);
+void cchecksum_xxhash_start(int variant, void *state);
+void cchecksum_xxhash_update(int variant, void *state, const void *bytes, size_t count);
+// A hash of 64 bits is in `low`.
+cchecksum_hash128 cchecksum_xxhash_finish(int variant, const void *state);
+
 #endif

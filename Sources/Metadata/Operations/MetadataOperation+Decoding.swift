@@ -113,7 +113,7 @@ private struct OperationDecoder: ~Escapable {
         case .setBucketVersioning:
             .setBucketVersioning(SetBucketVersioning(bucket: try readBucket(), versioning: try readVersioning()))
         case .createMultipartUpload: .createMultipartUpload(try readCreateMultipartUpload())
-        case .putPart: .putPart(try readPutPart())
+        case .putPart, .putPartWithCRC64: .putPart(try readPutPart(hasCRC64: opType == .putPartWithCRC64))
         case .completeMultipartUpload: .completeMultipartUpload(try readCompleteMultipartUpload())
         case .abortMultipartUpload: .abortMultipartUpload(try readUpload())
         case .setObjectTagging: .setObjectTagging(try readSetObjectTagging())
@@ -261,12 +261,13 @@ private struct OperationDecoder: ~Escapable {
         return MultipartUploadReference(bucket: bucket, key: key, uploadID: UploadID(position: try readPosition()))
     }
 
-    private mutating func readPutPart() throws(DecodingError) -> PutPart {
+    private mutating func readPutPart(hasCRC64: Bool) throws(DecodingError) -> PutPart {
         let upload = try readUpload()
         let number = try readUInt16()
         let etag = try readETag()
         let checksum = try readChecksum()
-        return PutPart(upload: upload, number: number, body: try readBody(), etag: etag, checksum: checksum)
+        let crc64: UInt64? = hasCRC64 ? try readUInt64() : nil
+        return PutPart(upload: upload, number: number, body: try readBody(), etag: etag, checksum: checksum, crc64: crc64)
     }
 
     private mutating func readCompleteMultipartUpload() throws(DecodingError) -> CompleteMultipartUpload {

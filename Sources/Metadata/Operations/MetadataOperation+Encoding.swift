@@ -185,6 +185,7 @@ extension [UInt8] {
         appendLittleEndian(request.number)
         write(request.etag)
         write(request.checksum)
+        if let crc64 = request.crc64 { appendLittleEndian(crc64) }
         write(request.body)
     }
 

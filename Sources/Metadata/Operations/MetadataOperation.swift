@@ -93,6 +93,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case trimChanges = 21
     case setCursor = 22
     case renameObject = 23
+    case putPartWithCRC64 = 24
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -132,7 +133,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
         case .deleteBucket: .deleteBucket
         case .setBucketVersioning: .setBucketVersioning
         case .createMultipartUpload: .createMultipartUpload
-        case .putPart: .putPart
+        case .putPart(let request): request.crc64 == nil ? .putPart : .putPartWithCRC64
         case .completeMultipartUpload: .completeMultipartUpload
         case .abortMultipartUpload: .abortMultipartUpload
         case .setObjectTagging: .setObjectTagging

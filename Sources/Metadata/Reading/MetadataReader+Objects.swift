@@ -112,7 +112,8 @@ extension MetadataReader {
             parts: manifest.map {
                 $0.parts.map {
                     ObjectPart(
-                        number: $0.number, size: $0.record.size, etag: $0.record.etag, checksum: $0.record.checksum)
+                        number: $0.number, size: $0.record.size, etag: $0.record.etag, checksum: $0.record.checksum,
+                        crc64: $0.record.crc64)
                 }
             }
                 ?? [])

@@ -89,21 +89,25 @@ package struct PartRecord: Hashable, Sendable {
     /// The MD5 (`partCount` 0).
     package var etag: ETag
     package var checksum: ObjectChecksum?
+    /// See `PutPart.crc64`.
+    package var crc64: UInt64?
     package var location: PartLocation
 
     package init(
-        modifiedMilliseconds: UInt64, size: UInt64, etag: ETag, checksum: ObjectChecksum?, location: PartLocation
+        modifiedMilliseconds: UInt64, size: UInt64, etag: ETag, checksum: ObjectChecksum?, crc64: UInt64? = nil,
+        location: PartLocation
     ) {
         self.modifiedMilliseconds = modifiedMilliseconds
         self.size = size
         self.etag = etag
         self.checksum = checksum
+        self.crc64 = crc64
         self.location = location
     }
 
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(1 + Self.byteCountMin + 16 + (checksum?.digest.count ?? 0))
+        bytes.reserveCapacity(1 + Self.byteCountMin + 16 + 8 + (checksum?.digest.count ?? 0))
         bytes.append(Self.layoutVersion)
         append(to: &bytes)
         return bytes
@@ -120,7 +124,7 @@ package struct PartRecord: Hashable, Sendable {
         bytes.append(code)
         bytes.append(checksum?.algorithm.rawValue ?? 0)
         bytes.append(checksum?.kind.rawValue ?? 0)
-        bytes.append(0)
+        bytes.append(crc64 == nil ? 0 : 1)
         bytes.appendLittleEndian(modifiedMilliseconds)
         bytes.appendLittleEndian(size)
         bytes.appendLittleEndian(etag.high)
@@ -133,6 +137,7 @@ package struct PartRecord: Hashable, Sendable {
             bytes.appendLittleEndian(id.sequence)
         }
         if let checksum { bytes.append(contentsOf: checksum.digest) }
+        if let crc64 { bytes.appendLittleEndian(crc64) }
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> PartRecord {
@@ -148,7 +153,8 @@ package struct PartRecord: Hashable, Sendable {
         let algorithmCode = try reader.readUInt8(bytes)
         let checksumCode = try ChecksumCode.read(
             algorithm: algorithmCode, kind: try reader.readUInt8(bytes), record: "PartRecord")
-        guard try reader.readUInt8(bytes) == 0 else { throw RecordDamage("PartRecord", "a reserved byte is not zero") }
+        let hasCRC64 = try reader.readUInt8(bytes)
+        guard hasCRC64 <= 1 else { throw RecordDamage("PartRecord", "a flag is neither 0 nor 1") }
         let modified = try reader.readUInt64(bytes)
         let size = try reader.readUInt64(bytes)
         let etag = ETag(high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes))
@@ -165,7 +171,9 @@ package struct PartRecord: Hashable, Sendable {
             let digest = try reader.readBytes(checksumCode.algorithm.digestByteCount, bytes)
             checksum = ObjectChecksum(algorithm: checksumCode.algorithm, kind: checksumCode.kind, digest: digest)
         }
-        return PartRecord(modifiedMilliseconds: modified, size: size, etag: etag, checksum: checksum, location: location)
+        let crc64: UInt64? = hasCRC64 == 1 ? try reader.readUInt64(bytes) : nil
+        return PartRecord(
+            modifiedMilliseconds: modified, size: size, etag: etag, checksum: checksum, crc64: crc64, location: location)
     }
 }
 

@@ -155,15 +155,3 @@ extension VersionFlags {
         contains(.isNull) ? .null : .version(position)
     }
 }
-
-extension ChecksumAlgorithm {
-    /// Bytes of a digest.
-    package var digestByteCount: Int {
-        switch self {
-        case .crc32, .crc32c: 4
-        case .crc64nvme: 8
-        case .sha1: 20
-        case .sha256: 32
-        }
-    }
-}

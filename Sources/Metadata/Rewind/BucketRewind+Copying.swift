@@ -37,10 +37,12 @@ extension BucketRewind {
     private func upload(
         _ key: ObjectKey, _ info: ObjectInfo, _ reader: Engine.BodyReader, after check: MetadataChange
     ) async throws(MetadataError) -> Bool {
+        // A default checksum is not made of the parts' own ones, and an upload with its algorithm would refuse those.
+        let chosen = info.parts.allSatisfy { $0.checksum?.algorithm == info.checksum?.algorithm } ? info.checksum : nil
         let id = try await engine.createMultipartUpload(
             CreateMultipartUpload(
                 bucket: bucket, key: key, attributes: info.attributes, owner: info.owner,
-                checksumAlgorithm: info.checksum?.algorithm, checksumKind: info.checksum?.kind))
+                checksumAlgorithm: chosen?.algorithm, checksumKind: chosen?.kind))
         let upload = MultipartUploadReference(bucket: bucket, key: key, uploadID: id)
         do throws(MetadataError) {
             var offset: UInt64 = 0
@@ -48,7 +50,9 @@ extension BucketRewind {
                 let body = try await copy(offset..<offset + part.size, of: reader)
                 offset += part.size
                 try await engine.putPart(
-                    PutPart(upload: upload, number: part.number, body: body, etag: part.etag, checksum: part.checksum))
+                    PutPart(
+                        upload: upload, number: part.number, body: body, etag: part.etag, checksum: part.checksum,
+                        crc64: part.crc64))
             }
             let parts = info.parts.map { CompletedPart(number: $0.number, etag: .tag($0.etag), checksum: nil) }
             let completion = CompleteMultipartUpload(upload: upload, parts: parts, checksum: info.checksum)

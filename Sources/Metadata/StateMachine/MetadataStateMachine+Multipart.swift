@@ -102,7 +102,7 @@ extension MetadataStateMachine {
         if let old { releaseContent(of: old.record, key, request.upload.uploadID, request.number, &writer, &effects) }
         var record = PartRecord(
             modifiedMilliseconds: context.timestamp, size: request.body.byteCount, etag: request.etag,
-            checksum: request.checksum, location: .empty)
+            checksum: request.checksum, crc64: request.crc64, location: .empty)
         switch request.body {
         case .inline(let bytes):
             if bytes.readableBytes > 0 {
@@ -157,18 +157,6 @@ extension MetadataStateMachine {
         case .empty: break
         case .inline: writer.deleteInline(KeySchema.inlinePart(upload, number))
         case .stored(let id): release(id, BodyReference(.part(key: key), length: part.size), &writer, &effects)
-        }
-    }
-}
-
-extension ChecksumAlgorithm {
-    /// Whether an object's checksum of that kind can be made from its parts' checksums (S3: CRC64NVME only of the whole object,
-    /// the SHAs only of the parts, the other CRCs both).
-    func supports(_ kind: ObjectChecksum.Kind) -> Bool {
-        switch self {
-        case .crc32, .crc32c: true
-        case .crc64nvme: kind == .fullObject
-        case .sha1, .sha256: kind == .composite
         }
     }
 }

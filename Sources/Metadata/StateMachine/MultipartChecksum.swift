@@ -5,14 +5,15 @@ import Crypto
 enum MultipartChecksum {
     /// - Parameter given: what the client says that the result is (`x-amz-checksum-…` on the completion); without an algorithm in
     ///   the upload it also says which algorithm is meant.
-    /// - Returns: `nil` where neither the upload nor the client asked for one, or parts have none; `.checksumMismatch` where the
-    ///   client's cannot be confirmed.
+    /// - Returns: the CRC64NVME where neither the upload nor the client asked for a checksum; `nil` where parts lack what it is made of;
+    ///   `.checksumMismatch` where the client's cannot be confirmed.
     static func of(
         _ parts: [PartRecord], upload: UploadRecord, given: ObjectChecksum?
     ) -> Result<ObjectChecksum?, MetadataError> {
-        guard let algorithm = upload.checksumAlgorithm ?? given?.algorithm else { return .success(nil) }
-        let defaultKind: ObjectChecksum.Kind = algorithm == .crc64nvme ? .fullObject : .composite
-        let kind = upload.checksumKind ?? given?.kind ?? defaultKind
+        // Not from the parts' own checksums: older members, which never see a `crc64`, must come to the same result.
+        let byDefault: ChecksumAlgorithm? = parts.allSatisfy { $0.crc64 != nil } ? .crc64nvme : nil
+        guard let algorithm = upload.checksumAlgorithm ?? given?.algorithm ?? byDefault else { return .success(nil) }
+        let kind = upload.checksumKind ?? given?.kind ?? algorithm.defaultKind
         if let given, given.algorithm != algorithm || given.kind != kind {
             return .failure(MetadataError(.checksumMismatch, "the checksum is not of the upload's algorithm and type"))
         }
@@ -29,7 +30,10 @@ enum MultipartChecksum {
         guard algorithm.supports(kind) else { return nil }
         var digests: [[UInt8]] = []
         for part in parts {
-            guard let checksum = part.checksum, checksum.algorithm == algorithm else { return nil }
+            let own = part.checksum?.algorithm == algorithm ? part.checksum : nil
+            guard let checksum = own ?? part.crc64.map(ObjectChecksum.init(crc64:)), checksum.algorithm == algorithm else {
+                return nil
+            }
             digests.append(checksum.digest)
         }
         let digest: [UInt8]
@@ -48,6 +52,11 @@ enum MultipartChecksum {
         case .crc64nvme: unsafe digest.appendBigEndian(bytes.withUnsafeBytes { unsafe CRC64NVME.checksum($0) })
         case .sha1: digest.append(contentsOf: Insecure.SHA1.hash(data: bytes))
         case .sha256: digest.append(contentsOf: SHA256.hash(data: bytes))
+        case .sha512: digest.append(contentsOf: SHA512.hash(data: bytes))
+        case .md5: digest.append(contentsOf: Insecure.MD5.hash(data: bytes))
+        case .xxhash64: digest = XXHash.digest(.xxh64, of: bytes)
+        case .xxhash3: digest = XXHash.digest(.xxh3, of: bytes)
+        case .xxhash128: digest = XXHash.digest(.xxh128, of: bytes)
         }
         return digest
     }
@@ -69,7 +78,7 @@ enum MultipartChecksum {
                     CRC32C.combine(
                         UInt32(truncatingIfNeeded: sum), UInt32(truncatingIfNeeded: piece), secondByteCount: byteCount))
             case .crc64nvme: sum = CRC64NVME.combine(sum, piece, secondByteCount: byteCount)
-            case .sha1, .sha256: preconditionFailure("only CRCs combine")
+            case .sha1, .sha256, .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: preconditionFailure("only CRCs combine")
             }
         }
         var digest: [UInt8] = []

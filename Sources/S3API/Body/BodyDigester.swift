@@ -1,3 +1,4 @@
+import Checksum
 import Crypto
 import Metadata
 package import NIOCore
@@ -18,6 +19,7 @@ package struct BodyDigester: Sendable {
     /// Of the whole body.
     private var sha256: SHA256?
     private var checksum: ChecksumHasher?
+    private var crc64: CRC64NVME?
     /// Of the current chunk, with signed chunks.
     private var chunk: SHA256?
     private var previousSignature: [UInt8]
@@ -34,9 +36,14 @@ package struct BodyDigester: Sendable {
         if case .sha256 = plan.payload { sha256 = SHA256() }
         if plan.chunkSigning != nil { chunk = SHA256() }
         if let algorithm = plan.checksum?.algorithm {
-            // One SHA-256 serves both purposes.
-            if algorithm == .sha256 { sha256 = SHA256() } else { checksum = ChecksumHasher(algorithm) }
+            // One SHA-256 serves both purposes, and so does one MD5.
+            switch algorithm {
+            case .sha256: sha256 = SHA256()
+            case .md5: md5 = Insecure.MD5()
+            default: checksum = ChecksumHasher(algorithm)
+            }
         }
+        if plan.needsCRC64 { crc64 = CRC64NVME() }
     }
 
     /// - Throws: `SignatureDoesNotMatch` for a chunk or the trailers, `IncompleteBody`, `EntityTooLarge`.
@@ -54,7 +61,7 @@ package struct BodyDigester: Sendable {
         guard byteCount <= plan.byteCountMax else {
             throw .entityTooLarge(proposed: byteCount, byteCountMax: plan.byteCountMax)
         }
-        guard md5 != nil || sha256 != nil || checksum != nil || chunk != nil else { return }
+        guard md5 != nil || sha256 != nil || checksum != nil || crc64 != nil || chunk != nil else { return }
         var rest = bytes.readableBytesSpan
         while !rest.isEmpty {
             // The hashes take pointers, which they use while they are called.
@@ -62,6 +69,7 @@ package struct BodyDigester: Sendable {
                 unsafe md5?.update(bufferPointer: strip)
                 unsafe sha256?.update(bufferPointer: strip)
                 unsafe checksum?.update(strip)
+                unsafe crc64?.update(strip)
                 unsafe chunk?.update(bufferPointer: strip)
             }
             rest = rest.extracting(droppingFirst: Self.stripByteCount)
@@ -107,13 +115,19 @@ package struct BodyDigester: Sendable {
         if let expected = plan.contentMD5, md5 != expected {
             throw .contentMD5Mismatch(expected: expected, computed: md5)
         }
-        return S3BodyDigests(md5: md5, checksum: try finishChecksum(sha256: sha256))
+        return S3BodyDigests(md5: md5, checksum: try finishChecksum(md5: md5, sha256: sha256), crc64: crc64?.value)
     }
 
-    private func finishChecksum(sha256: [UInt8]?) throws(S3Error) -> ObjectChecksum? {
+    private func finishChecksum(md5: [UInt8], sha256: [UInt8]?) throws(S3Error) -> ObjectChecksum? {
         guard let checksum = plan.checksum else { return nil }
         let algorithm = checksum.algorithm
-        guard let digest = algorithm == .sha256 ? sha256 : self.checksum?.digest else { return nil }
+        let computed: [UInt8]? =
+            switch algorithm {
+            case .sha256: sha256
+            case .md5: md5
+            default: self.checksum?.digest
+            }
+        guard let digest = computed else { return nil }
         switch checksum.promise {
         case .none: break
         case .header(let expected):

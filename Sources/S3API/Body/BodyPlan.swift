@@ -23,6 +23,8 @@ package struct BodyPlan: Sendable {
     package var byteCountMin: UInt64 = 0
     package var byteCountMax: UInt64
     package var needsMD5: Bool
+    /// For the checksum that an object gets by default. Whether a part needs it, only its upload knows.
+    package var needsCRC64: Bool
     package var contentMD5: [UInt8]?
     package var checksum: Checksum?
     /// Names that `x-amz-trailer` announces, in lower case.
@@ -51,7 +53,9 @@ package struct BodyPlan: Sendable {
         trailerNames = try Self.trailerNames(headers, payload: signature.payloadHash)
         // On CompleteMultipartUpload the header is the object's checksum, not the document's.
         let isChecked = kind != .none && operation != .completeMultipartUpload
-        checksum = isChecked ? try Self.checksum(headers, trailerNames: trailerNames) : nil
+        let checksum = isChecked ? try Self.checksum(headers, trailerNames: trailerNames) : nil
+        self.checksum = checksum
+        needsCRC64 = kind == .object && (checksum == nil || operation == .uploadPart)
     }
 
     /// The JavaScript SDK presigns an upload without its body, and puts the checksum of no bytes into the URL. That promises nothing, so

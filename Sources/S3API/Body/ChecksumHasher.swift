@@ -9,6 +9,9 @@ package enum ChecksumHasher: Sendable {
     case crc64nvme(CRC64NVME)
     case sha1(Insecure.SHA1)
     case sha256(SHA256)
+    case sha512(SHA512)
+    case md5(Insecure.MD5)
+    case xxhash(XXHash)
 
     package init(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {
@@ -17,6 +20,11 @@ package enum ChecksumHasher: Sendable {
         case .crc64nvme: self = .crc64nvme(CRC64NVME())
         case .sha1: self = .sha1(Insecure.SHA1())
         case .sha256: self = .sha256(SHA256())
+        case .sha512: self = .sha512(SHA512())
+        case .md5: self = .md5(Insecure.MD5())
+        case .xxhash64: self = .xxhash(XXHash(.xxh64))
+        case .xxhash3: self = .xxhash(XXHash(.xxh3))
+        case .xxhash128: self = .xxhash(XXHash(.xxh128))
         }
     }
 
@@ -41,6 +49,18 @@ package enum ChecksumHasher: Sendable {
             self = .crc32(CRC32())
             unsafe hash.update(bufferPointer: bytes)
             self = .sha256(hash)
+        case .sha512(var hash):
+            self = .crc32(CRC32())
+            unsafe hash.update(bufferPointer: bytes)
+            self = .sha512(hash)
+        case .md5(var hash):
+            self = .crc32(CRC32())
+            unsafe hash.update(bufferPointer: bytes)
+            self = .md5(hash)
+        case .xxhash(var hash):
+            self = .crc32(CRC32())
+            unsafe hash.update(bytes)
+            self = .xxhash(hash)
         }
     }
 
@@ -52,6 +72,9 @@ package enum ChecksumHasher: Sendable {
         case .crc64nvme(let crc): Self.bigEndian(crc.value)
         case .sha1(let hash): Array(hash.finalize())
         case .sha256(let hash): Array(hash.finalize())
+        case .sha512(let hash): Array(hash.finalize())
+        case .md5(let hash): Array(hash.finalize())
+        case .xxhash(let hash): hash.digest
         }
     }
 
@@ -69,6 +92,11 @@ extension ChecksumAlgorithm {
         case .crc64nvme: "x-amz-checksum-crc64nvme"
         case .sha1: "x-amz-checksum-sha1"
         case .sha256: "x-amz-checksum-sha256"
+        case .sha512: "x-amz-checksum-sha512"
+        case .md5: "x-amz-checksum-md5"
+        case .xxhash64: "x-amz-checksum-xxhash64"
+        case .xxhash3: "x-amz-checksum-xxhash3"
+        case .xxhash128: "x-amz-checksum-xxhash128"
         }
     }
 
@@ -80,21 +108,16 @@ extension ChecksumAlgorithm {
         case .crc64nvme: "CRC64NVME"
         case .sha1: "SHA1"
         case .sha256: "SHA256"
+        case .sha512: "SHA512"
+        case .md5: "MD5"
+        case .xxhash64: "XXHASH64"
+        case .xxhash3: "XXHASH3"
+        case .xxhash128: "XXHASH128"
         }
     }
 
     package init?(name: String) {
         guard let algorithm = Self.allCases.first(where: { ASCIICase.equal($0.name, name) }) else { return nil }
         self = algorithm
-    }
-
-    /// How long a digest is: 4 to 32 bytes.
-    package var digestByteCount: Int {
-        switch self {
-        case .crc32, .crc32c: 4
-        case .crc64nvme: 8
-        case .sha1: 20
-        case .sha256: 32
-        }
     }
 }

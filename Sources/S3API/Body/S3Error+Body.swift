@@ -33,7 +33,7 @@ extension S3Error {
 
     package static let checksumAlgorithmUnsupported = invalidRequest(
         "Checksum algorithm provided is unsupported. Please try again with any of the valid types: "
-            + "[CRC32, CRC32C, CRC64NVME, SHA1, SHA256]")
+            + "[CRC32, CRC32C, CRC64NVME, MD5, SHA1, SHA256, SHA512, XXHASH128, XXHASH3, XXHASH64]")
 
     package static func entityTooLarge(proposed: UInt64, byteCountMax: UInt64) -> S3Error {
         S3Error(

@@ -22,6 +22,10 @@ extension S3Operations {
         of request: S3Request, computing algorithm: ChecksumAlgorithm? = nil,
         beforeStoring: () async throws(S3Error) -> Void
     ) async throws(S3Error) -> (content: ReceivedContent, request: S3Request) {
+        // The engine would refuse it too, but only after all of the body has come.
+        if try ChecksumAlgorithm.promised(by: request.headers)?.needsMoreChecksums == true, !engine.canStore(.moreChecksums) {
+            throw S3Error(MetadataError.olderMembers, for: request)
+        }
         var hasher = ContentHasher(md5: false, checksum: algorithm)
         switch request.body {
         case .collected(let bytes, var digests):

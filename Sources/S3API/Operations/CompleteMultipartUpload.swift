@@ -6,7 +6,7 @@ extension S3Operations {
     /// CompleteMultipartUpload: the parts named become the object. Repeated after success it answers the same again.
     package func completeMultipartUpload(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let upload = try request.uploadReference()
-        // 10,000 parts with a SHA-256 each are 1.9 MiB without white space. SDKs differ in the name of the root element.
+        // 10,000 parts with a SHA-512 each are 2.3 MiB without white space. SDKs differ in the name of the root element.
         let parts = try await document(of: request, root: nil, byteCountMax: 3 << 20, CompletionList.parts)
         guard let parts else { throw .malformedXML }
         return Self.answer(try await complete(upload, of: parts, request), partCount: parts.count, request)

@@ -97,12 +97,13 @@ extension S3Operations {
         _ request: S3Request
     ) async throws(S3Error) -> (body: ObjectBody, etag: ETag, checksum: ObjectChecksum?) {
         // A tag that is an MD5 of all bytes is the copy's too; the reads are verified by the store's own checksums.
-        let wanted = ContentHasher(md5: info.etag.partCount > 0, checksum: options.computedAlgorithm(of: info))
+        let carried = options.carriedChecksum(of: info)
+        let wanted = ContentHasher(
+            md5: info.etag.partCount > 0, checksum: carried == nil ? options.computedAlgorithm(of: info) ?? .crc64nvme : nil)
         let (body, hasher) = try await copyBytes(0..<info.size, from: reader, wanted, request) { () throws(S3Error) in
             try await checkBucket(bucket, request)
         }
-        let checksum = options.carriedChecksum(of: info) ?? hasher.objectChecksum
-        return (body, hasher.etag ?? info.etag, checksum)
+        return (body, hasher.etag ?? info.etag, carried ?? hasher.objectChecksum)
     }
 
     // MARK: The answer

@@ -57,7 +57,7 @@ struct CopyOptions: Sendable {
         return checksum
     }
 
-    /// The algorithm that must be computed over the bytes; `nil`: none, or the checksum is carried.
+    /// The algorithm that must be computed over the bytes; `nil`: neither request nor source has one, or the checksum is carried.
     func computedAlgorithm(of source: ObjectInfo) -> ChecksumAlgorithm? {
         carriedChecksum(of: source) == nil ? checksumAlgorithm ?? source.checksum?.algorithm : nil
     }

@@ -48,15 +48,8 @@ struct UploadChecksum: Sendable, Equatable {
                 "The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.")
         }
         algorithm = try .named(name)
-        let allowed: [ObjectChecksum.Kind] =
-            switch algorithm {
-            // A CRC of the whole can be combined from the parts'; the first of the list is the default.
-            case .crc32, .crc32c: [.composite, .fullObject]
-            case .crc64nvme: [.fullObject]
-            case .sha1, .sha256: [.composite]
-            }
-        kind = wanted ?? allowed[0]
-        guard allowed.contains(kind) else {
+        kind = wanted ?? algorithm.defaultKind
+        guard algorithm.supports(kind) else {
             throw .invalidRequest(
                 "The \(kind.name) checksum type cannot be used with the \(algorithm.name.lowercased()) checksum algorithm.")
         }

@@ -15,7 +15,7 @@ extension S3Operations {
                 ListParts(
                     upload: upload, partNumberMarker: partNumberMarker, maxParts: maxParts, read: request.read))
         }
-        return try await reply(to: request, root: "ListPartsResult", byteCountEstimate: 2048 + 320 * page.parts.count) {
+        return try await reply(to: request, root: "ListPartsResult", byteCountEstimate: 2048 + 384 * page.parts.count) {
             document in
             document.element("Bucket", request.bucket)
             document.element("Key", key: request.key, encodesURL: encodesURL)

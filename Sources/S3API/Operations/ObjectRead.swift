@@ -46,8 +46,10 @@ package final class ObjectRead: Sendable {
             return .notModified(response)
         }
         let range = try requestedRange(info)
-        let isChecksumWanted = range == nil && headers.first(name: "x-amz-checksum-mode")?.uppercased() == "ENABLED"
-        var response = HTTPResponseHeaders(whole: info, withChecksum: isChecksumWanted)
+        var response = HTTPResponseHeaders(whole: info)
+        if let mode = headers.first(name: "x-amz-checksum-mode"), ASCIICase.equal(mode, "ENABLED") {
+            addChecksum(of: range ?? 0..<info.size, info, to: &response)
+        }
         if partNumber != nil, !info.parts.isEmpty {
             response.add(name: "x-amz-mp-parts-count", value: String(info.parts.count))
         }
@@ -56,6 +58,24 @@ package final class ObjectRead: Sendable {
         }
         try ResponseOverrides.apply(query, to: &response)
         return .send(range == nil ? .ok : .partialContent, response, range ?? 0..<info.size)
+    }
+
+    /// Clients compare the checksum with the bytes that they get, so there is one only for the whole object and for exactly one part. As
+    /// on AWS, parts show theirs if the object's is composite.
+    private func addChecksum(of range: Range<UInt64>, _ info: ObjectInfo, to response: inout HTTPResponseHeaders) {
+        guard let checksum = info.checksum else { return }
+        let isWhole = range == 0..<info.size
+        if isWhole, partNumber == nil || checksum.kind == .fullObject {
+            return response.addChecksum(checksum, partCount: max(1, info.parts.count))
+        }
+        guard checksum.kind == .composite else { return }
+        var offset: UInt64 = 0
+        for part in info.parts {
+            if offset == range.lowerBound, part.size == range.upperBound - range.lowerBound {
+                return response.addChecksum(ofPart: part.checksum, in: .composite)
+            }
+            offset &+= part.size
+        }
     }
 
     /// - Parameter bytes: of the whole object; `nil`: they are left out, as the request is a HeadObject.

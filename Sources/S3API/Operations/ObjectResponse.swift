@@ -25,11 +25,10 @@ extension HTTPResponseHeaders {
     }
 
     /// The headers of a whole object.
-    init(whole info: borrowing ObjectInfo, withChecksum: Bool) {
+    init(whole info: borrowing ObjectInfo) {
         self.init()
         add(info)
         add(name: "Accept-Ranges", value: "bytes")
-        if withChecksum { addChecksum(info.checksum, partCount: Swift.max(1, info.parts.count)) }
     }
 
     private mutating func add(_ etag: ETag) {
@@ -62,6 +61,13 @@ extension HTTPResponseHeaders {
         guard let checksum else { return }
         add(name: checksum.algorithm.headerName, value: checksum.text(partCount: partCount))
         add(name: "x-amz-checksum-type", value: checksum.kind.name)
+    }
+
+    /// - Parameter kind: of the checksum of the object that it is a part of.
+    mutating func addChecksum(ofPart checksum: ObjectChecksum?, in kind: ObjectChecksum.Kind) {
+        guard let checksum else { return }
+        add(name: checksum.algorithm.headerName, value: Base64.encode(checksum.digest))
+        add(name: "x-amz-checksum-type", value: kind.name)
     }
 
     /// What PutObject answers of the version it made.

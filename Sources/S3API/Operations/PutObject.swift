@@ -57,6 +57,7 @@ final class PutDescription: Sendable {
     func request(with content: ReceivedContent) -> PutObject {
         PutObject(
             bucket: bucket, key: key, body: content.body, etag: ETag(md5: content.digests.md5),
-            checksum: content.digests.checksum, attributes: attributes, owner: owner, conditions: conditions)
+            checksum: content.digests.checksum ?? content.digests.crc64.map(ObjectChecksum.init(crc64:)),
+            attributes: attributes, owner: owner, conditions: conditions)
     }
 }

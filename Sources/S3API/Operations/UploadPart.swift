@@ -4,7 +4,10 @@ import NIOHTTP1
 
 extension S3Operations {
     /// The upload is looked up before the body is read: its checksum algorithm binds the parts.
-    package func storePart(_ request: S3Request) async throws(S3Error) -> ObjectPart {
+    /// - Returns: the part, and the kind of checksum that the upload was started with.
+    package func storePart(
+        _ request: S3Request
+    ) async throws(S3Error) -> (part: ObjectPart, checksumKind: ObjectChecksum.Kind?) {
         let number = try request.requiredPartNumber()
         let known = try request.uploadReference()
         let info = try await startedUpload(known, request)
@@ -21,19 +24,23 @@ extension S3Operations {
         try await naming(content, admitted) { request throws(S3Error) in
             let part = PutPart(
                 upload: try request.uploadReference(), number: number, body: content.body, etag: etag,
-                checksum: content.digests.checksum)
+                checksum: content.digests.checksum, crc64: getsDefaultChecksum(info) ? content.digests.crc64 : nil)
             try await request.answering { () async throws(MetadataError) in try await engine.putPart(part) }
         }
-        return ObjectPart(number: number, size: content.body.byteCount, etag: etag, checksum: content.digests.checksum)
+        let part = ObjectPart(number: number, size: content.body.byteCount, etag: etag, checksum: content.digests.checksum)
+        return (part, info.checksumKind)
+    }
+
+    /// Whether a new part of the upload keeps its CRC64NVME, of which the object's is made.
+    func getsDefaultChecksum(_ upload: MultipartUploadInfo) -> Bool {
+        upload.checksumAlgorithm == nil && engine.canStore(.moreChecksums)
     }
 
     /// UploadPart.
     package func uploadPart(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        let part = try await storePart(request)
+        let (part, kind) = try await storePart(request)
         var headers: HTTPResponseHeaders = ["ETag": part.etag.quoted]
-        if let checksum = part.checksum {
-            headers.add(name: checksum.algorithm.headerName, value: checksum.text(partCount: 1))
-        }
+        headers.addChecksum(ofPart: part.checksum, in: kind ?? .fullObject)
         return HTTPResponse(status: .ok, headers: headers)
     }
 }

@@ -22,13 +22,16 @@ extension S3Operations {
         guard byteCount <= Self.copiedPartByteCountMax else {
             throw .entityTooLarge(proposed: byteCount, byteCountMax: Self.copiedPartByteCountMax)
         }
-        let digests = PartDigests(of: info, range, algorithm: started.checksumAlgorithm)
+        let isDefault = getsDefaultChecksum(started)
+        let digests = PartDigests(of: info, range, algorithm: isDefault ? .crc64nvme : started.checksumAlgorithm)
         let (body, hasher) = try await copyBytes(range, from: reader, digests.hasher, request) {}
+        let checksum = digests.carriedChecksum ?? hasher.objectChecksum
         let part = PutPart(
             upload: upload, number: number, body: body, etag: hasher.etag ?? info.etag,
-            checksum: digests.carriedChecksum ?? hasher.objectChecksum)
+            checksum: isDefault ? nil : checksum,
+            crc64: isDefault ? checksum?.digest.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } : nil)
         try await request.answering { () async throws(MetadataError) in try await engine.putPart(part) }
-        return Self.answer(part, modifiedMilliseconds: await lastModified(of: part, request), source: info)
+        return Self.answer(part, of: started, modifiedMilliseconds: await lastModified(of: part, request), source: info)
     }
 
     /// S3's limit on one part.
@@ -43,7 +46,9 @@ extension S3Operations {
         return found.lastModifiedMilliseconds
     }
 
-    private static func answer(_ part: PutPart, modifiedMilliseconds: UInt64, source: ObjectInfo) -> HTTPResponse {
+    private static func answer(
+        _ part: PutPart, of upload: MultipartUploadInfo, modifiedMilliseconds: UInt64, source: ObjectInfo
+    ) -> HTTPResponse {
         var headers = HTTPResponseHeaders.xml
         headers.addCopySource(source)
         var document = XMLWriter(root: "CopyPartResult")
@@ -53,6 +58,7 @@ extension S3Operations {
         document.close("ETag")
         if let checksum = part.checksum {
             document.element(checksum.algorithm.elementName, checksum.text(partCount: 1))
+            document.element("ChecksumType", (upload.checksumKind ?? checksum.algorithm.defaultKind).name)
         }
         return HTTPResponse(status: .ok, headers: headers, body: .bytes(document.finish(root: "CopyPartResult")))
     }

@@ -64,6 +64,10 @@ import Testing
             CreateMultipartUpload(bucket: reference, key: key, attributes: ObjectAttributes(), owner: owner)),
         .putPart(
             PutPart(
+                upload: upload, number: 1, body: .inline(ByteBuffer()), etag: ETag(high: 1, low: 2), checksum: checksum,
+                crc64: .max - 1)),
+        .putPart(
+            PutPart(
                 upload: upload, number: 10_000, body: .inline(ByteBuffer()), etag: ETag(high: 1, low: 2), checksum: checksum)),
         .completeMultipartUpload(
             CompleteMultipartUpload(

@@ -90,7 +90,9 @@ private func decoded<Record>(
         initiatedMilliseconds: 5, owner: owner, attributes: ObjectAttributes(), checksumAlgorithm: nil, checksumKind: nil)
     static let parts: [PartRecord] = checksums.flatMap { checksum in
         [PartLocation.empty, .inline(hash: 9), .stored(BodyID(origin: 3, sequence: 4))].map {
-            PartRecord(modifiedMilliseconds: 1, size: 2, etag: ETag(high: 3, low: 4), checksum: checksum, location: $0)
+            PartRecord(
+                modifiedMilliseconds: 1, size: 2, etag: ETag(high: 3, low: 4), checksum: checksum,
+                crc64: $0 == .empty ? nil : 5, location: $0)
         }
     }
     static let manifest = ManifestRecord(

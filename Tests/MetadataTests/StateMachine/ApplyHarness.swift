@@ -247,10 +247,11 @@ enum Sample {
 
     /// A part whose tag is its number.
     static func part(
-        _ upload: MultipartUploadReference, _ number: UInt16, _ body: ObjectBody, checksum: ObjectChecksum? = nil
+        _ upload: MultipartUploadReference, _ number: UInt16, _ body: ObjectBody, checksum: ObjectChecksum? = nil,
+        crc64: UInt64? = nil
     ) -> MetadataChange {
         .putPart(
-            PutPart(upload: upload, number: number, body: body, etag: partETag(number), checksum: checksum))
+            PutPart(upload: upload, number: number, body: body, etag: partETag(number), checksum: checksum, crc64: crc64))
     }
 
     static func partETag(_ number: UInt16) -> ETag { ETag(high: 0, low: UInt64(number)) }

@@ -151,12 +151,18 @@ import Testing
         case .crc64nvme: unsafe bigEndian(bytes.withUnsafeBytes { unsafe CRC64NVME.checksum($0) })
         case .sha1: Array(Insecure.SHA1.hash(data: bytes))
         case .sha256: Array(SHA256.hash(data: bytes))
+        case .sha512: Array(SHA512.hash(data: bytes))
+        case .md5: Array(Insecure.MD5.hash(data: bytes))
+        case .xxhash64: XXHash.digest(.xxh64, of: bytes)
+        case .xxhash3: XXHash.digest(.xxh3, of: bytes)
+        case .xxhash128: XXHash.digest(.xxh128, of: bytes)
         }
     }
 
     static let checksumCases: [(ChecksumAlgorithm, ObjectChecksum.Kind)] = [
         (.crc32, .fullObject), (.crc32c, .fullObject), (.crc64nvme, .fullObject), (.crc32, .composite), (.crc32c, .composite),
-        (.sha1, .composite), (.sha256, .composite),
+        (.sha1, .composite), (.sha256, .composite), (.sha512, .composite), (.md5, .composite), (.xxhash64, .composite),
+        (.xxhash3, .composite), (.xxhash128, .composite),
     ]
 
     @Test("An object's checksum is made of its parts': of all bytes, or of the parts' digests", arguments: checksumCases)
@@ -180,6 +186,25 @@ import Testing
         #expect(try harness.refusal(Sample.complete(upload, [1, 2], checksum: wrong)) == .checksumMismatch)
         #expect(try harness.make(Sample.complete(upload, [1, 2], checksum: given)).putResult?.checksum == given)
         #expect(try harness.versions(of: "k", in: "b").first?.record.checksum == given)
+        try harness.expectConsistent()
+    }
+
+    /// Members of earlier releases make no checksum of the parts' own ones, so no member may.
+    @Test("An object gets its default checksum only if every part has kept its CRC64", arguments: 0...2)
+    func defaultChecksum(keptCount: Int) throws {
+        var (harness, upload) = try Self.started()
+        let first = [UInt8](repeating: 7, count: Int(Self.partSize))
+        let last: [UInt8] = [1, 2, 3]
+        for (number, bytes, body) in [
+            (UInt16(1), first, Sample.stored(1, length: Self.partSize)), (2, last, .inline(ByteBuffer(bytes: last))),
+        ] {
+            let crc = unsafe bytes.withUnsafeBytes { unsafe CRC64NVME.checksum($0) }
+            try harness.make(
+                Sample.part(
+                    upload, number, body, checksum: ObjectChecksum(crc64: crc), crc64: Int(number) <= keptCount ? crc : nil))
+        }
+        let whole = ObjectChecksum(algorithm: .crc64nvme, kind: .fullObject, digest: Self.digest(.crc64nvme, first + last))
+        #expect(try harness.make(Sample.complete(upload, [1, 2])).putResult?.checksum == (keptCount == 2 ? whole : nil))
         try harness.expectConsistent()
     }
 

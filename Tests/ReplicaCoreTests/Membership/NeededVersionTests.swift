@@ -41,4 +41,28 @@ struct NeededVersionTests {
     func needed() {
         for (payload, version) in Self.cases { #expect(payload.neededVersion == version, "\(payload)") }
     }
+
+    @Test("A newer checksum needs its version wherever it stands", arguments: ChecksumAlgorithm.allCases)
+    func checksums(algorithm: ChecksumAlgorithm) {
+        let (bucket, key, owner) = (Self.bucket, Self.key, Self.owner)
+        let (body, etag) = (ObjectBody.inline(ByteBuffer()), ETag(high: 0, low: 1))
+        let checksum = ObjectChecksum(algorithm: algorithm, kind: .fullObject, digest: [])
+        let upload = MultipartUploadReference(
+            bucket: bucket, key: key, uploadID: UploadID(position: CommitPosition(index: 1, offset: 0)))
+        let changes: [MetadataChange] = [
+            .putObject(PutObject(bucket: bucket, key: key, body: body, etag: etag, checksum: checksum, owner: owner)),
+            .createMultipartUpload(
+                CreateMultipartUpload(
+                    bucket: bucket, key: key, attributes: ObjectAttributes(), owner: owner, checksumAlgorithm: algorithm)),
+            .putPart(PutPart(upload: upload, number: 1, body: body, etag: etag, checksum: checksum)),
+            .completeMultipartUpload(CompleteMultipartUpload(upload: upload, parts: [], checksum: checksum)),
+            .completeMultipartUpload(
+                CompleteMultipartUpload(upload: upload, parts: [CompletedPart(number: 1, etag: .tag(etag), checksum: checksum)])
+            ),
+        ]
+        let expected: ClusterVersion = algorithm.rawValue > 5 ? .moreChecksums : .first
+        for change in changes { #expect(MetadataOperation.Payload.change(change).neededVersion == expected, "\(change)") }
+        let kept = PutPart(upload: upload, number: 1, body: body, etag: etag, checksum: checksum, crc64: 1)
+        #expect(MetadataOperation.Payload.change(.putPart(kept)).neededVersion == .moreChecksums)
+    }
 }

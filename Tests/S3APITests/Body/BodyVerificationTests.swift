@@ -232,7 +232,7 @@ struct BodyVerificationTests {
         arguments: [
             (["x-amz-checksum-crc32": "DUoRhQ==", "x-amz-checksum-sha1": "Kq5sNclPz7QV2+lfQIuc6R7oRu0="], "InvalidRequest"),
             (["x-amz-checksum-crc32": "DUoR"], "InvalidRequest"), (["x-amz-checksum-crc32": "!!!!!!=="], "InvalidRequest"),
-            (["x-amz-checksum-md5": "XrY7u+Ae7tCTyyK7j1rNww=="], "InvalidRequest"),
+            (["x-amz-checksum-md4": "XrY7u+Ae7tCTyyK7j1rNww=="], "InvalidRequest"),
             (["x-amz-sdk-checksum-algorithm": "MD4"], "InvalidRequest"),
             (["x-amz-sdk-checksum-algorithm": "SHA1", "x-amz-checksum-crc32": "DUoRhQ=="], "InvalidRequest"),
             (["x-amz-trailer": "x-amz-checksum-crc32"], "InvalidRequest"),

@@ -148,8 +148,8 @@ struct MultipartTests {
         arguments: [
             ("CRC32", nil, "COMPOSITE"), ("CRC32", "FULL_OBJECT", "FULL_OBJECT"), ("crc32c", nil, "COMPOSITE"),
             ("CRC64NVME", nil, "FULL_OBJECT"), ("CRC64NVME", "COMPOSITE", nil), ("SHA1", nil, "COMPOSITE"),
-            ("SHA256", "FULL_OBJECT", nil), ("SHA256", "COMPOSITE", "COMPOSITE"), ("MD5", nil, nil), (nil, "COMPOSITE", nil),
-            ("CRC32", "WHOLE", nil),
+            ("SHA256", "FULL_OBJECT", nil), ("SHA256", "COMPOSITE", "COMPOSITE"), ("MD4", nil, nil), (nil, "COMPOSITE", nil),
+            ("CRC32", "WHOLE", nil), ("MD5", nil, "COMPOSITE"), ("XXHASH3", "FULL_OBJECT", nil),
         ] as [(String?, String?, String?)])
     func checksumTypes(algorithm: String?, type: String?, expected: String?) async throws {
         let service = try await OperationsHarness()
