@@ -127,7 +127,7 @@ extension Policies {
             // These have no policies of their own.
             if let granted { return decision(.allowed, granted.reason) }
             return decision(.implicitlyDenied, .missing(isRoleTrust ? .roleTrust : .bucket))
-        case .root, .user, .roleSession: break
+        case .root, .user, .roleSession, .federatedUser: break
         }
         // Inside an account the bucket's policy is enough. If it names the user or the session itself, then neither a boundary
         // nor a session policy limits that; if it names the role behind the session, they do. An account that it names shares

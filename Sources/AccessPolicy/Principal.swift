@@ -7,6 +7,8 @@ package struct Principal: Equatable, Sendable {
         case user
         /// A session with the role of this ARN.
         case roleSession(role: String)
+        /// A session that this user or root user has got by GetFederationToken.
+        case federatedUser(issuerARN: String, issuerID: String)
         /// Somebody whom this identity provider vouches for, and who asks for a role.
         case webIdentity(provider: String)
         case service(String)
@@ -34,21 +36,25 @@ package struct Principal: Equatable, Sendable {
 }
 
 extension Principal {
-    /// The role behind a session.
+    /// The role behind a session, or the user behind a federated user.
     var role: (arn: String, id: Substring)? {
-        if case .roleSession(let role) = kind { (role, userID.prefix { $0 != ":" }) } else { nil }
+        switch kind {
+        case .roleSession(let role): (role, userID.prefix { $0 != ":" })
+        case .federatedUser(let arn, let id): (arn, id[...])
+        default: nil
+        }
     }
 
     /// For whom IAM has made one. An identity provider could give somebody the same.
     var lastingID: String? {
         switch kind {
         case .user, .roleSession: userID
-        case .anonymous, .root, .webIdentity, .service: nil
+        case .anonymous, .root, .federatedUser, .webIdentity, .service: nil
         }
     }
 
     /// `aws:PrincipalArn` is the role's, not the session's.
-    var lastingARN: String? { role?.arn ?? arn }
+    var lastingARN: String? { if case .roleSession(let role) = kind { role } else { arn } }
 
     var isService: Bool {
         if case .service = kind { true } else { false }
@@ -66,7 +72,7 @@ extension Principal {
         case .root: "Account"
         case .user: "User"
         case .roleSession: "AssumedRole"
-        case .webIdentity: "FederatedUser"
+        case .federatedUser, .webIdentity: "FederatedUser"
         case .service: "Service"
         }
     }

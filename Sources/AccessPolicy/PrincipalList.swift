@@ -105,7 +105,7 @@ extension PrincipalList {
         case .anonymous: return false
         case .webIdentity(let provider): return entries.contains(.federated(provider))
         case .service(let name): return entries.contains(.service(name))
-        case .root, .user, .roleSession: break
+        case .root, .user, .roleSession, .federatedUser: break
         }
         let isAccountListed = entries.contains { entry in
             switch entry {

@@ -16,13 +16,17 @@ extension Call {
         guard caller.sessionIssuedAt == nil else {
             throw .accessDenied("Cannot call GetSessionToken with session credentials")
         }
-        let isRoot = caller.principal.kind == .root
-        let seconds = try parameters.number("DurationSeconds", in: 900...129_600) ?? 43_200
         var session = Session()
         session.account = account
         session.subjectID = caller.principal.userID
-        let (credentials, _) = try begin(session, seconds: isRoot ? min(seconds, 3600) : seconds)
+        let (credentials, _) = try begin(session, seconds: try userSessionSeconds())
         return IAMOutcome(["Credentials": credentials])
+    }
+
+    /// How long a session without a role is to last. A root user's lasts an hour at most.
+    func userSessionSeconds() throws(IAMError) -> Int {
+        let seconds = try parameters.number("DurationSeconds", in: 900...129_600) ?? 43_200
+        return caller.principal.kind == .root ? min(seconds, 3600) : seconds
     }
 
     func assumeRole() throws(IAMError) -> IAMOutcome {
@@ -79,15 +83,7 @@ extension Call {
         session.subjectID = role.id
         session.name = name
         session.tags = tags + (action == .assumeRole ? [] : request.webIdentity?.sessionTags ?? [])
-        session.policy = try parameters.text("Policy")
-        if let policy = session.policy { _ = try compile(policy, .identity, "Policy") }
-        for member in parameters.members("PolicyArns", having: "arn") {
-            let policyARN = try member.required("arn")
-            guard let policy = try directory.resource(arn: policyARN), policy.kind == .policy,
-                [role.account, "aws"].contains(policy.account), session.policyARNs.count < 10
-            else { throw .validation("PolicyArns must name at most 10 policies of the role's account, not \(policyARN)") }
-            session.policyARNs.append(policyARN)
-        }
+        try limit(&session)
         let (credentials, percent) = try begin(session, seconds: seconds)
         let assumed = role.principal(sessionName: name, canonicalID: canonicalID)
         let user: IAMValue = ["AssumedRoleId": .text(assumed.userID), "Arn": assumed.arn.map { .text($0) }]
@@ -95,6 +91,19 @@ extension Call {
             IAMValue.Field(name: "Credentials", value: credentials), IAMValue.Field(name: "AssumedRoleUser", value: user),
             IAMValue.Field(name: "PackedPolicySize", value: .number(percent)),
         ]
+    }
+
+    /// Gives the session the policies of the request.
+    func limit(_ session: inout Session) throws(IAMError) {
+        session.policy = try parameters.text("Policy")
+        if let policy = session.policy { _ = try compile(policy, .identity, "Policy") }
+        for member in parameters.members("PolicyArns", having: "arn") {
+            let policyARN = try member.required("arn")
+            guard let policy = try directory.resource(arn: policyARN), policy.kind == .policy,
+                [session.account, "aws"].contains(policy.account), session.policyARNs.count < 10
+            else { throw .validation("PolicyArns must name at most 10 policies of the session's account, not \(policyARN)") }
+            session.policyARNs.append(policyARN)
+        }
     }
 
     /// What a trust policy may ask for.
@@ -109,7 +118,7 @@ extension Call {
 
     /// A session never outlasts the key or the session that asked for it: whoever got hold of a key that ends would keep access.
     /// - Returns: `Credentials`, and how much of the token's bound the session takes, in percent.
-    private func begin(_ session: Session, seconds: Int) throws(IAMError) -> (IAMValue, Int) {
+    func begin(_ session: Session, seconds: Int) throws(IAMError) -> (IAMValue, Int) {
         var session = session
         session.accessKeyID = newID("ASIA", characterCount: 16)
         session.secretAccessKey = newSecret()

@@ -15,6 +15,10 @@ extension IAMDirectory {
             // As on AWS for a session without a second factor: a stolen session cannot make itself a lasting access key.
             throw .invalidToken
         }
+        if case .federatedUser = caller.principal.kind, action != .getCallerIdentity {
+            throw .accessDenied(
+                "A federated user cannot call \(action.name), or any action of IAM and STS but GetCallerIdentity")
+        }
         let call = Call(directory: self, request: request, action: action, parameters: try Parameters(request.parameters))
         var outcome = try route.perform(call)
         // After each write, whatever it is, all nodes resolve all callers anew.
@@ -79,7 +83,7 @@ extension Call {
     }
 
     private static let tagging: Set<Action> = [
-        .createUser, .createRole, .createPolicy, .tagUser, .tagRole, .tagPolicy, .assumeRole,
+        .createUser, .createRole, .createPolicy, .tagUser, .tagRole, .tagPolicy, .assumeRole, .getFederationToken, .tagSession,
     ]
     private static let untagging: Set<Action> = [.untagUser, .untagRole, .untagPolicy]
     static let attaching: Set<Action> = [

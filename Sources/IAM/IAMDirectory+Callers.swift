@@ -21,9 +21,9 @@ extension IAMDirectory {
         guard let canonicalID = canonicalID(session.account) else { throw .invalidToken }
         var caller: Caller
         switch session.subject {
-        case .user where session.subjectID == session.account:
+        case .user where session.subjectID == session.account, .federatedUser where session.subjectID == session.account:
             caller = .root(account: session.account, canonicalID: canonicalID)
-        case .user:
+        case .user, .federatedUser:
             guard let user = try resource(.user, id: session.subjectID, account: session.account) else { throw .invalidToken }
             caller = try self.caller(user: user, canonicalID: canonicalID)
         case .role:
@@ -33,6 +33,7 @@ extension IAMDirectory {
                 policies: try policies(of: role),
                 tags: role.tags)
         }
+        if session.subject == .federatedUser { caller = try federatedUser(of: session, issuer: caller) }
         if let policy = session.policy { caller.policies.session = [try compiled(policy, name: "of the session")] }
         for arn in session.policyARNs {
             // Without a policy that has limited the session it would be unlimited.

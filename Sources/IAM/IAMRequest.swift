@@ -47,7 +47,9 @@ package struct IAMRequest {
 extension IAMRequest {
     /// Whether the action neither changes anything nor gives anybody credentials.
     package static func isReading(_ action: String) -> Bool {
-        guard let known = Route.all[action]?.action, known != .getSessionToken else { return false }
+        guard let known = Route.all[action]?.action, known != .getSessionToken, known != .getFederationToken else {
+            return false
+        }
         return ["Get", "List", "Simulate"].contains(where: action.hasPrefix)
     }
 

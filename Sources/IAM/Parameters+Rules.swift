@@ -26,7 +26,7 @@ extension Parameters {
         "UserName": Rule(1...64, .name), "NewUserName": Rule(1...64, .name),
         "GroupName": Rule(1...128, .name), "NewGroupName": Rule(1...128, .name),
         "RoleName": Rule(1...64, .name), "RoleSessionName": Rule(2...64, .name),
-        "PolicyName": Rule(1...128, .name),
+        "PolicyName": Rule(1...128, .name), "Name": Rule(2...32, .name),
         "Path": Rule(1...512, .path), "NewPath": Rule(1...512, .path), "PathPrefix": Rule(1...512, .pathPrefix),
         "PolicyArn": Rule(20...2048, .printable), "PermissionsBoundary": Rule(20...2048, .printable),
         "PolicyDocument": Rule(1...131_072), "AssumeRolePolicyDocument": Rule(1...131_072), "Policy": Rule(1...2048),

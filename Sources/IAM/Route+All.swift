@@ -93,6 +93,6 @@ extension Route {
     private static let sessions: [String: Route] = [
         "GetCallerIdentity": .free(Call.getCallerIdentity), "GetSessionToken": .account(Call.getSessionToken),
         "AssumeRole": .free(Call.assumeRole), "AssumeRoleWithWebIdentity": .free(Call.assumeRoleWithWebIdentity),
-        "GetAccessKeyInfo": .account(Call.getAccessKeyInfo),
+        "GetAccessKeyInfo": .account(Call.getAccessKeyInfo), "GetFederationToken": .free(Call.getFederationToken),
     ]
 }

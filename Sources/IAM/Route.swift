@@ -19,7 +19,7 @@ enum Route: Sendable {
     case nothing(String)
     /// The user, group or role of `PolicySourceArn`.
     case source(ActOn)
-    /// The action authorizes by itself, because AWS lets everybody do it, or a role's trust policy decides.
+    /// The action authorizes by itself, because AWS lets everybody do it, a role's trust policy decides, or it makes its own ARN.
     case free(Act)
 }
 
@@ -96,7 +96,7 @@ extension Route {
             [.putUserPolicy, .putGroupPolicy, .putRolePolicy, .deleteUserPolicy, .deleteGroupPolicy, .deleteRolePolicy]
         ),
         ("PolicyArn", Call.attaching), ("PermissionsBoundary", Call.bounding),
-        ("RoleArn", [.assumeRole, .assumeRoleWithWebIdentity]),
+        ("RoleArn", [.assumeRole, .assumeRoleWithWebIdentity]), ("Name", [.getFederationToken]),
     ]
 }
 

@@ -4,7 +4,11 @@ package struct Session: Recorded, Equatable, Sendable {
     /// Clients send the token in a header with each request, in base64. Servers bound all headers together by 16 KiB or less.
     package static let byteCountMax = 6 * 1024
 
-    enum Subject: String, Sendable { case user, role }
+    enum Subject: String, Sendable {
+        case user, role
+        /// `subjectID` is that of the user who asked for the session. Releases that do not know this case refuse the token.
+        case federatedUser = "federated"
+    }
 
     package var accessKeyID = ""
     package var secretAccessKey = ""
@@ -13,7 +17,7 @@ package struct Session: Recorded, Equatable, Sendable {
     var subject = Subject.user
     /// A session ends with its role or user, even if another gets the name.
     var subjectID = ""
-    /// `RoleSessionName`; empty for a user.
+    /// `RoleSessionName`, or the `Name` of a federated user; empty for a user.
     var name = ""
     /// In seconds since 1970.
     package var issuedAt = 0

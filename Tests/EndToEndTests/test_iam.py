@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import threading
+import time
 
 import boto3
 import botocore.client
@@ -323,3 +324,77 @@ def test_keys_outlive_the_master_key_that_they_were_made_under(own_cluster):
     assert restart("the-secret-of-the-cluster") == 200
     assert restart("the-secret-of-another-one") == 503
     wait_until(lambda: "encryption.master_key_file" in node.log(), 30, node.log)
+
+
+def test_sdks_can_read_the_answer_to_update_role(iam, user):
+    name, _ = user
+    trust = policy({"Effect": "Allow", "Principal": {"AWS": iam.get_user(UserName=name)["User"]["Arn"]}, "Action": "sts:AssumeRole"})
+    iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)
+    iam.update_role(RoleName=name, MaxSessionDuration=7200)
+    assert iam.get_role(RoleName=name)["Role"]["MaxSessionDuration"] == 7200
+    iam.delete_role(RoleName=name)
+
+
+def session_api(server, service, credentials):
+    return api(server, service, (credentials["AccessKeyId"], credentials["SecretAccessKey"]), credentials["SessionToken"])
+
+
+def test_a_federated_user_has_what_both_policies_allow(server, s3, iam, user, bucket):
+    name, keys = user
+    for key in ("a/1", "b/1"):
+        s3.put_object(Bucket=bucket, Key=key, Body=b"body")
+    sts = api(server, "sts", keys)
+    account = sts.get_caller_identity()["Account"]
+    arn = f"arn:aws:sts::{account}:federated-user/guest"
+    narrow = policy(allow("s3:*", f"{bucket}/a/*"))
+    assert denied(lambda: sts.get_federation_token(Name="guest", Policy=narrow))
+    iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=policy(
+        allow("s3:GetObject", f"{bucket}/*"), {"Effect": "Allow", "Action": "sts:GetFederationToken", "Resource": arn}))
+    assert denied(lambda: sts.get_federation_token(Name="other", Policy=narrow))
+    assert denied(lambda: sts.get_federation_token(Name="guest", Policy=narrow, Tags=[{"Key": "a", "Value": "1"}]))
+    assert error_of(lambda: sts.get_federation_token(Name="a/b"))[:2] == (400, "ValidationError")
+    assert error_of(lambda: sts.get_federation_token(Name="guest", Policy="{"))[:2] == (400, "MalformedPolicyDocument")
+
+    answer = sts.get_federation_token(Name="guest", Policy=narrow)
+    assert answer["FederatedUser"] == {"FederatedUserId": f"{account}:guest", "Arn": arn}
+    assert session_api(server, "sts", answer["Credentials"]).get_caller_identity()["Arn"] == arn
+    guest = session_client(server, answer["Credentials"])
+    assert guest.get_object(Bucket=bucket, Key="a/1")["Body"].read() == b"body"
+    assert denied(lambda: guest.get_object(Bucket=bucket, Key="b/1"))
+    assert denied(lambda: guest.put_object(Bucket=bucket, Key="a/2"))
+    without = session_client(server, sts.get_federation_token(Name="guest")["Credentials"])
+    assert denied(lambda: without.get_object(Bucket=bucket, Key="a/1"))
+
+    # What a bucket's policy gives the user is limited by the session's policy, too. What it denies the user, it denies the session.
+    issuer = {"AWS": iam.get_user(UserName=name)["User"]["Arn"]}
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy(
+        allow("s3:PutObject", f"{bucket}/*", Principal=issuer), allow("s3:GetObject", f"{bucket}/a/1", Principal=issuer, Effect="Deny")))
+    guest.put_object(Bucket=bucket, Key="a/2")
+    assert denied(lambda: guest.put_object(Bucket=bucket, Key="b/2"))
+    assert denied(lambda: without.put_object(Bucket=bucket, Key="a/2"))
+    assert denied(lambda: guest.get_object(Bucket=bucket, Key="a/1"))
+    guest.get_object(Bucket=bucket, Key="a/2")
+    iam.delete_user_policy(UserName=name, PolicyName="p")
+    assert denied(lambda: guest.get_object(Bucket=bucket, Key="a/2"))
+
+
+def test_a_federated_user_of_the_root_user_is_no_root_user(server, s3, bucket):
+    sts = api(server, "sts")
+    own = allow("s3:PutObject", f"{bucket}/${{aws:PrincipalTag/home}}/*", Condition={"StringEquals": {"aws:PrincipalType": "FederatedUser"}})
+    credentials = sts.get_federation_token(Name="guest", Policy=policy(own), Tags=[{"Key": "home", "Value": "a"}])["Credentials"]
+    assert credentials["Expiration"].timestamp() <= time.time() + 3600
+    guest = session_client(server, credentials)
+    guest.put_object(Bucket=bucket, Key="a/1")
+    assert denied(lambda: guest.put_object(Bucket=bucket, Key="b/1"))
+    assert denied(lambda: guest.delete_bucket_policy(Bucket=bucket))
+    assert denied(session_client(server, sts.get_federation_token(Name="guest")["Credentials"]).list_buckets)
+    managed = sts.get_federation_token(Name="guest", PolicyArns=[{"arn": "arn:aws:iam::aws:policy/readonly"}])["Credentials"]
+    session_client(server, managed).get_object(Bucket=bucket, Key="a/1")
+    assert denied(lambda: session_client(server, managed).put_object(Bucket=bucket, Key="a/1"))
+
+    # No policy opens IAM or STS to it, and no session can make one.
+    whole = sts.get_federation_token(Name="guest", Policy=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))["Credentials"]
+    assert denied(session_api(server, "iam", whole).list_users)
+    assert denied(lambda: session_api(server, "sts", whole).get_access_key_info(AccessKeyId="A" * 20))
+    assert denied(lambda: session_api(server, "sts", sts.get_session_token()["Credentials"]).get_federation_token(Name="guest"))
+    wait_until(lambda: any("GetFederationToken" in line and "Name=guest" in line for _, line in server.lines), 30, server.log_tail)

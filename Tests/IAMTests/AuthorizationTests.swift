@@ -28,7 +28,7 @@ struct AuthorizationTests {
                 ("UserName", "alice"), ("GroupName", "g"), ("RoleName", "r"), ("PolicyName", "p"),
                 ("PolicyArn", "arn:aws:iam::aws:policy/readonly"), ("AccessKeyId", "AKIA"),
                 ("PolicySourceArn", "arn:aws:iam::111122223333:user/alice"),
-                ("RoleArn", "arn:aws:iam::111122223333:role/r"), ("RoleSessionName", "session"),
+                ("RoleArn", "arn:aws:iam::111122223333:role/r"), ("RoleSessionName", "session"), ("Name", "guest"),
             ]
             do throws(IAMError) {
                 _ = try world.perform(name, parameters.map { (name: $0.0, value: $0.1) }, as: alice)

@@ -10,7 +10,8 @@ enum IAMDocument {
             IAMRequest.service(of: action) == .sts
             ? "https://sts.amazonaws.com/doc/2011-06-15/" : "https://iam.amazonaws.com/doc/2010-05-08/"
         var document = ByteBuffer(string: "<\(action)Response xmlns=\"\(namespace)\">")
-        if value != .fields([]) { write(value, as: "\(action)Result", to: &document) }
+        // UpdateRole alone has a result without fields. SDKs fail if its element is missing.
+        if value != .fields([]) || action == "UpdateRole" { write(value, as: "\(action)Result", to: &document) }
         document.writeString("<ResponseMetadata><RequestId>\(requestID)</RequestId></ResponseMetadata></\(action)Response>")
         return document
     }
