@@ -1,10 +1,13 @@
 """Access control lists of buckets that have them, and what conditions can ask about objects and headers."""
 
 import json
+import types
 
 import pytest
+import requests
 
 from support.clients import error_of, make_client, raw
+from support.cluster import wait_until
 from support.server import Server, write_configuration
 
 PUBLIC = "http://acs.amazonaws.com/groups/global/AllUsers"
@@ -87,7 +90,7 @@ def test_an_object_of_somebody_else(server, s3, bob, owned, ids):
     assert raw(server, "GET", f"/{owned}/k", sign=False).body == b"bob's"
     # Once the bucket's owner owns everything, the lists mean nothing any more.
     s3.put_bucket_acl(Bucket=owned, ACL="private")
-    s3.delete_bucket_ownership_controls(Bucket=owned)
+    s3.put_bucket_ownership_controls(Bucket=owned, OwnershipControls={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]})
     assert raw(server, "GET", f"/{owned}/k", sign=False).status == 403
     assert grants(s3.get_object_acl(Bucket=owned, Key="k")) == {(root, "FULL_CONTROL")}
     s3.delete_object(Bucket=owned, Key="k")
@@ -110,7 +113,7 @@ def test_a_bucket_for_everyone(server, s3, owned):
     assert s3.get_object(Bucket=owned, Key="k")["Body"].read() == b"anybody's"
     assert raw(server, "GET", f"/{owned}", sign=False).status == 200
     assert raw(server, "GET", f"/{owned}/k", sign=False).status == 403
-    assert raw(server, "PUT", f"/{owned}/k", {"x-amz-acl": "public-read"}, body=b"", sign=False).status == 403
+    assert raw(server, "PUT", f"/{owned}/k", {"x-amz-acl": "public-read"}, body=b"", sign=False).status == 200
     block = {"BlockPublicAcls": True, "IgnorePublicAcls": True, "BlockPublicPolicy": False, "RestrictPublicBuckets": False}
     s3.put_public_access_block(Bucket=owned, PublicAccessBlockConfiguration=block)
     assert raw(server, "GET", f"/{owned}", sign=False).status == 403
@@ -124,7 +127,7 @@ def test_a_bucket_for_everyone(server, s3, owned):
 
 
 def test_to_write_is_not_to_open(server, s3, bob, owned, ids):
-    """Neither a policy nor a list that lets another account write lets it publish."""
+    """A policy that lets another account write does not let it publish."""
     policy = {"Version": "2012-10-17", "Statement": [
         {"Effect": "Allow", "Principal": {"CanonicalUser": ids[1]}, "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{owned}/*"}]}
     s3.put_bucket_policy(Bucket=owned, Policy=json.dumps(policy))
@@ -248,3 +251,63 @@ def test_the_public_access_block_of_an_account(server, s3, bucket):
     finally:
         assert control("DELETE").status == 204
     assert raw(server, "GET", f"/{bucket}/k", sign=False).status == 200
+
+
+def test_a_bucket_without_ownership_controls_has_lists(server, s3, bucket):
+    def controls():
+        return s3.get_bucket_ownership_controls(Bucket=bucket)["OwnershipControls"]
+
+    enforced = {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]}
+    assert controls() == enforced
+    for _ in range(2):
+        s3.delete_bucket_ownership_controls(Bucket=bucket)
+        assert error_of(controls)[:2] == (404, "OwnershipControlsNotFoundError")
+        s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
+        assert raw(server, "GET", f"/{bucket}", sign=False).status == 200
+    s3.put_bucket_acl(Bucket=bucket, ACL="private")
+    s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls=enforced)
+    assert controls() == enforced
+    assert error_of(lambda: s3.put_bucket_acl(Bucket=bucket, ACL="public-read"))[1] == "AccessControlListNotSupported"
+
+
+def test_ownership_controls_stay_while_a_member_would_misread_their_deletion(own_cluster):
+    cluster = own_cluster()
+    cluster.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
+    cluster.start()
+    s3 = make_client(types.SimpleNamespace(s3_url=f"http://127.0.0.1:{cluster.nodes[0].s3_port}"))
+    wait_until(lambda: cluster.nodes[0].status()["version"] == 8, 60, cluster.nodes[0].log)
+    s3.create_bucket(Bucket="mixed", ObjectOwnership="ObjectWriter", CreateBucketConfiguration={"Tags": [{"Key": "a", "Value": "1"}]})
+    assert s3.get_bucket_tagging(Bucket="mixed")["TagSet"] == [{"Key": "a", "Value": "1"}]
+    assert error_of(lambda: s3.delete_bucket_ownership_controls(Bucket="mixed"))[:2] == (503, "ServiceUnavailable")
+    assert s3.get_bucket_ownership_controls(Bucket="mixed")["OwnershipControls"]["Rules"] == [{"ObjectOwnership": "ObjectWriter"}]
+
+
+def test_whom_a_list_lets_write_may_give_the_new_object_a_list(server, s3, bob, owned, ids):
+    def post():
+        return requests.post(f"{server.s3_url}/{owned}", data={"key": "form", "acl": "public-read"}, files={"file": b"open"}, timeout=60)
+
+    s3.put_bucket_acl(Bucket=owned, GrantWriteACP=f"id={ids[1]}")
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{owned}/*"}
+    s3.put_bucket_policy(Bucket=owned, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    assert post().status_code == 403
+    assert denied(lambda: bob.put_object(Bucket=owned, Key="put", ACL="public-read"))
+    s3.delete_bucket_policy(Bucket=owned)
+
+    s3.put_bucket_acl(Bucket=owned, GrantWrite=f"id={ids[1]}")
+    assert post().status_code == 403
+    bob.put_object(Bucket=owned, Key="put", Body=b"open", ACL="public-read")
+    bob.copy_object(Bucket=owned, Key="copy", CopySource=f"{owned}/put", ACL="public-read")
+    bob.create_multipart_upload(Bucket=owned, Key="parts", ACL="public-read")
+    s3.put_object(Bucket=owned, Key="private")
+    assert denied(lambda: bob.put_object_acl(Bucket=owned, Key="private", ACL="public-read"))
+    s3.put_bucket_acl(Bucket=owned, ACL="public-read-write")
+    assert post().status_code == 204
+    assert [raw(server, "GET", f"/{owned}/{key}", sign=False).body for key in ("form", "put", "copy")] == [b"open"] * 3
+
+    # The bucket's owner can forbid it in two ways.
+    s3.put_public_access_block(Bucket=owned, PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+    assert post().status_code == 403
+    s3.delete_public_access_block(Bucket=owned)
+    denial = {**statement, "Effect": "Deny", "Action": "s3:PutObjectAcl"}
+    s3.put_bucket_policy(Bucket=owned, Policy=json.dumps({"Version": "2012-10-17", "Statement": [denial]}))
+    assert post().status_code == 403

@@ -113,10 +113,14 @@ extension S3Operations {
     // MARK: Ownership controls
 
     func getBucketOwnershipControls(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        _ = try await bucketInfo(request)
+        guard let ownership = ObjectOwnership(controls: try await stored(.ownershipControls, request)) else {
+            throw S3Error(
+                "OwnershipControlsNotFoundError", .notFound, "The bucket ownership controls were not found",
+                details: [S3Error.Detail("BucketName", request.bucket)])
+        }
         var document = XMLWriter(root: "OwnershipControls")
         document.open("Rule")
-        document.element("ObjectOwnership", request.ownership.rawValue)
+        document.element("ObjectOwnership", ownership.rawValue)
         document.close("Rule")
         return HTTPResponse(status: .ok, headers: .xml, body: .bytes(document.finish(root: "OwnershipControls")))
     }
@@ -130,20 +134,16 @@ extension S3Operations {
             return ownership
         }
         guard let asked else { throw .malformedXML }
-        return try await setOwnership(asked, request, status: .ok)
+        if asked == .bucketOwnerEnforced, !(try await storedText(.accessControlList, request)).isEmpty {
+            throw .aclWithEnforcedOwnership
+        }
+        return try await store(.ownershipControls, asked.document, request, status: .ok)
     }
 
     func deleteBucketOwnershipControls(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await setOwnership(.bucketOwnerEnforced, request, status: .noContent)
-    }
-
-    private func setOwnership(
-        _ ownership: ObjectOwnership, _ request: S3Request, status: HTTPResponseStatus
-    ) async throws(S3Error) -> HTTPResponse {
-        if ownership == .bucketOwnerEnforced, !(try await storedText(.accessControlList, request)).isEmpty {
-            throw .aclWithEnforcedOwnership
-        }
-        return try await store(.ownershipControls, ownership.document, request, status: status)
+        // An older member would take the document for `BucketOwnerEnforced`, and decide requests differently.
+        guard engine.canStore(.widerPolicies) else { throw S3Error(MetadataError.olderMembers) }
+        return try await store(.ownershipControls, ObjectOwnership.deletedDocument, request, status: .noContent)
     }
 
     private func storedText(_ kind: BucketDocumentKind, _ request: S3Request) async throws(S3Error) -> String {

@@ -115,6 +115,14 @@ extension AccessControlList {
     }
 }
 
+extension AccessControlList {
+    /// What a bucket's list allows for an object that is being written: as on AWS, who may write it may also give it its list.
+    var forNewObject: AccessControlList {
+        AccessControlList(
+            entries.filter { [.write, .fullControl].contains($0.permission) }.map { Entry(.writeACP, $0.grantee) })
+    }
+}
+
 extension S3Request {
     /// Whether its headers give what the request makes to others. To give it to the bucket's owner needs no right of its own.
     var grantsToOthers: Bool {

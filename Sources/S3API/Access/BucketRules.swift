@@ -93,8 +93,7 @@ extension BucketRules {
         if ownership != .bucketOwnerEnforced {
             var list = accessControlList
             if needed.resource == .newObject {
-                // To write to a bucket is not to open it to others.
-                list = AccessControlList()
+                list = list.forNewObject
             } else if action.isOfObjectOwner {
                 guard let object = object?.info else { return .dependsOnObject }
                 list = AccessControlList(stored: object.attributes.accessControlList)

@@ -11,8 +11,17 @@ package enum ObjectOwnership: String, CaseIterable, Sendable {
 
     /// Of a bucket with this document.
     init(_ documents: BucketDocuments) {
-        self = ObjectOwnership(rawValue: String(decoding: documents[.ownershipControls], as: UTF8.self)) ?? .bucketOwnerEnforced
+        self = ObjectOwnership(controls: documents[.ownershipControls]) ?? .objectWriter
     }
+
+    /// Nil: the bucket's ownership controls were deleted. As on AWS, it then behaves like one with `ObjectWriter`.
+    init?(controls document: [UInt8]) {
+        if document == Self.deletedDocument { return nil }
+        self = ObjectOwnership(rawValue: String(decoding: document, as: UTF8.self)) ?? .bucketOwnerEnforced
+    }
+
+    /// What is stored when the controls are deleted. It cannot be the empty document, which means `BucketOwnerEnforced`.
+    static let deletedDocument = Array("Deleted".utf8)
 
     /// The document of `BucketDocumentKind.ownershipControls`: none for what is so without one.
     package var document: [UInt8] { self == .bucketOwnerEnforced ? [] : Array(rawValue.utf8) }
