@@ -213,6 +213,8 @@ package enum S3Operation: Sendable, Hashable {
     case listBuckets
     case createBucket, headBucket, deleteBucket, getBucketLocation, getBucketVersioning, putBucketVersioning
     case getBucketTagging, putBucketTagging, deleteBucketTagging
+    /// Of S3 Control, for the tags of a bucket.
+    case listTagsForResource, tagResource, untagResource
     case getBucketPolicy, putBucketPolicy, deleteBucketPolicy, getBucketPolicyStatus
     case getBucketCors, putBucketCors, deleteBucketCors
     case getPublicAccessBlock, putPublicAccessBlock, deletePublicAccessBlock

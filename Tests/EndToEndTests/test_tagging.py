@@ -1,10 +1,12 @@
 """Tags of objects and of buckets."""
 
+import concurrent.futures
 import json
+import xml.etree.ElementTree
 
 import pytest
 
-from support.clients import REGION, error_of, raw
+from support.clients import REGION, error_of, make_client, make_user, raw
 from support.server import USERS
 from test_clients import AWS, run
 from test_multipart import complete
@@ -161,3 +163,101 @@ def test_a_bucket_made_anew_has_no_tags(s3):
     s3.create_bucket(Bucket="made-anew")
     assert error_of(lambda: s3.get_bucket_tagging(Bucket="made-anew"))[:2] == (404, "NoSuchTagSet")
     s3.delete_bucket(Bucket="made-anew")
+
+
+def bucket_tags(s3, bucket):
+    return {tag["Key"]: tag["Value"] for tag in s3.get_bucket_tagging(Bucket=bucket)["TagSet"]}
+
+
+def create_tagged(s3, bucket, tags):
+    return s3.create_bucket(Bucket=bucket, CreateBucketConfiguration={"Tags": tag_set(tags)["TagSet"]})
+
+
+def test_a_bucket_is_created_with_its_tags(s3, alice, bucket):
+    name = f"{bucket}-tagged"
+    for wrong in ({"aws:a": "1"}, {str(number): "" for number in range(51)}):
+        assert error_of(lambda: create_tagged(s3, name, wrong))[:2] == (400, "InvalidTag")
+        assert error_of(lambda: s3.head_bucket(Bucket=name))[0] == 404
+    largest = {f"{number:02}" + "語" * 126: "語" * 255 + "é" for number in range(50)}
+    for _ in range(2):
+        create_tagged(s3, name, largest)
+        assert bucket_tags(s3, name) == largest
+    assert error_of(lambda: create_tagged(s3, name, TAGS))[:2] == (409, "BucketAlreadyOwnedByYou")
+    assert error_of(lambda: create_tagged(alice, name, TAGS))[:2] == (409, "BucketAlreadyExists")
+    s3.create_bucket(Bucket=name)
+    assert bucket_tags(s3, name) == largest
+    s3.delete_bucket(Bucket=name)
+    # This is how a request finds the bucket when it is repeated after a failure between its two writes.
+    create_tagged(s3, bucket, TAGS)
+    assert bucket_tags(s3, bucket) == TAGS
+
+
+def test_tags_at_creation_need_their_own_right(server, s3, bucket):
+    name = f"{bucket}-tagged"
+    plain = make_client(server, make_user(server, f"{bucket}-plain", {"Action": ["s3:CreateBucket", "s3:PutBucketTagging"]}))
+    status, _, response = error_of(lambda: create_tagged(plain, name, TAGS))
+    assert status == 403 and "is not authorized to perform: s3:TagResource" in response["Error"]["Message"]
+    assert error_of(lambda: s3.head_bucket(Bucket=name))[0] == 404
+    tagger = make_client(server, make_user(server, f"{bucket}-tagger", {"Action": ["s3:CreateBucket", "s3:TagResource"]}))
+    create_tagged(tagger, name, TAGS)
+    assert bucket_tags(s3, name) == TAGS
+    s3.delete_bucket(Bucket=name)
+    # CreateBucket is no way around the policy of a bucket that exists.
+    denial = {"Effect": "Deny", "Principal": "*", "Action": "s3:TagResource", "Resource": f"arn:aws:s3:::{bucket}"}
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [denial]}))
+    assert error_of(lambda: create_tagged(tagger, bucket, TAGS))[:2] == (403, "AccessDenied")
+    assert error_of(lambda: s3.get_bucket_tagging(Bucket=bucket))[1] == "NoSuchTagSet"
+
+
+class Control:
+    """The tags of a bucket through S3 Control. The server is the client's proxy, too: the host name begins with the account id."""
+
+    def __init__(self, server, bucket, user="root"):
+        account = make_client(server, user, "sts").get_caller_identity()["Account"]
+        self.client = make_client(server, user, "s3control", proxies={"http": server.s3_url})
+        self.resource = {"AccountId": account, "ResourceArn": f"arn:aws:s3:::{bucket}"}
+
+    def tags(self, **other):
+        return {tag["Key"]: tag["Value"] for tag in self.client.list_tags_for_resource(**{**self.resource, **other})["Tags"]}
+
+    def tag(self, tags):
+        self.client.tag_resource(**self.resource, Tags=tag_set(tags)["TagSet"])
+
+    def untag(self, *keys):
+        self.client.untag_resource(**self.resource, TagKeys=keys)
+
+
+def test_s3_control_changes_single_tags(server, s3, bucket):
+    control = Control(server, bucket)
+    assert control.tags() == {}
+    control.tag({"a": "1", "b +/=": "2"})
+    control.tag({"a": "", "c": "3"})
+    assert control.tags() == bucket_tags(s3, bucket) == {"a": "", "b +/=": "2", "c": "3"}
+    control.untag("b +/=", "c", "missing")
+    assert control.tags() == {"a": ""}
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda number: control.tag({str(number): ""}), range(49)))
+    assert len(control.tags()) == 50
+    assert error_of(lambda: control.tag({"one more": ""}))[:2] == (400, "InvalidTag")
+    control.untag(*control.tags())
+    assert error_of(lambda: s3.get_bucket_tagging(Bucket=bucket))[1] == "NoSuchTagSet"
+
+
+def test_what_s3_control_refuses(server, bucket):
+    control = Control(server, bucket)
+    assert error_of(lambda: control.tags(AccountId="1" * 12))[:2] == (403, "AccessDenied")
+    assert error_of(lambda: control.tags(ResourceArn="arn:aws:s3:::no-such-bucket-here"))[:2] == (404, "NoSuchBucket")
+    assert error_of(Control(server, bucket, "alice").tags)[:2] == (403, "AccessDenied")
+    headers = {"x-amz-account-id": control.resource["AccountId"]}
+    for method, arn, refusal in [
+        ("GET", f"arn:aws:s3:::{bucket}/key", "InvalidRequest"), ("DELETE", "", "InvalidRequest"),
+        ("PUT", f"arn:aws:s3:::{bucket}", "MethodNotAllowed"), ("POST", f"arn:aws:s3:::{bucket}", "MalformedXML"),
+        ("DELETE", f"arn:aws:s3:::{bucket}", "InvalidArgument"),
+    ]:
+        document = xml.etree.ElementTree.fromstring(raw(server, method, f"/v20180820/tags/{arn}", headers).body)
+        assert (document.tag, document.findtext("Error/Code")) == ("ErrorResponse", refusal)
+    for action in ("ListTagsForResource", "TagResource", "UntagResource"):
+        user = Control(server, bucket, make_user(server, f"{bucket}-{action}", {"Action": f"s3:{action}"}))
+        calls = {"ListTagsForResource": user.tags, "TagResource": lambda: user.tag(TAGS), "UntagResource": lambda: user.untag("a")}
+        calls.pop(action)()
+        assert [error_of(call)[:2] for call in calls.values()] == [(403, "AccessDenied")] * 2

@@ -165,7 +165,7 @@ extension S3Operation {
         case .putObject, .postObject, .uploadPart: .object
         case .createBucket, .putBucketVersioning, .putBucketTagging, .putObjectTagging, .deleteObjects,
             .completeMultipartUpload, .putBucketPolicy, .putBucketCors, .putPublicAccessBlock, .putBucketOwnershipControls,
-            .putBucketACL, .putObjectACL, .putBucketNotification, .absentFeature:
+            .putBucketACL, .putObjectACL, .putBucketNotification, .tagResource, .absentFeature:
             .document
         case .listBuckets, .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
             .getBucketTagging, .deleteBucketTagging, .listObjects,
@@ -174,7 +174,7 @@ extension S3Operation {
             .getBucketPolicy, .deleteBucketPolicy, .getBucketPolicyStatus, .getBucketCors, .deleteBucketCors,
             .getPublicAccessBlock, .deletePublicAccessBlock, .getBucketOwnershipControls, .deleteBucketOwnershipControls,
             .getBucketACL, .getObjectACL, .getBucketNotification, .createMultipartUpload, .uploadPartCopy,
-            .abortMultipartUpload, .listParts,
+            .abortMultipartUpload, .listParts, .listTagsForResource, .untagResource,
             .notImplemented:
             .none
         }

@@ -5,28 +5,33 @@ import NIOHTTP1
 extension S3Operations {
     /// GetBucketTagging.
     package func getBucketTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        let bucket = try request.bucketReference()
-        let tags = try await request.answering { () async throws(MetadataError) in
-            try await engine.getBucketTags(bucket, read: request.read)
-        }
+        let tags = try await bucketTags(request)
         guard !tags.isEmpty else { throw .noSuchTagSet(bucket: request.bucket) }
         return HTTPResponse(tags)
     }
 
     /// PutBucketTagging: takes the place of all tags that the bucket had.
     package func putBucketTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        let bucket = try request.bucketReference()
-        return try await setTagging(
-            SetBucketTagging(bucket: bucket, tags: try await tagSet(of: request, .bucket).tags), request)
+        try BucketName.validate(request.bucket)
+        try await setBucketTags(try await tagSet(of: request, .bucket).tags, request)
+        return HTTPResponse(status: .noContent, headers: [:])
     }
 
     /// DeleteBucketTagging. It succeeds where there are no tags.
     package func deleteBucketTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await setTagging(SetBucketTagging(bucket: try request.bucketReference(), tags: []), request)
+        try await setBucketTags([], request)
+        return HTTPResponse(status: .noContent, headers: [:])
     }
 
-    private func setTagging(_ change: SetBucketTagging, _ request: S3Request) async throws(S3Error) -> HTTPResponse {
+    func bucketTags(_ request: S3Request) async throws(S3Error) -> [ResourceTag] {
+        let bucket = try request.bucketReference()
+        return try await request.answering { () async throws(MetadataError) in
+            try await engine.getBucketTags(bucket, read: request.read)
+        }
+    }
+
+    func setBucketTags(_ tags: [ResourceTag], _ request: S3Request) async throws(S3Error) {
+        let change = SetBucketTagging(bucket: try request.bucketReference(), tags: tags)
         try await request.answering { () async throws(MetadataError) in try await engine.setBucketTagging(change) }
-        return HTTPResponse(status: .noContent, headers: [:])
     }
 }

@@ -15,6 +15,8 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
     let defaultOwnership: ObjectOwnership
     /// Nil: there are none.
     let notificationTargets: (any NotificationTargets)?
+    /// Held while the tags of a bucket are read, changed and written.
+    let bucketTagging = AsyncLock()
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
     package init(
@@ -46,6 +48,9 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
         case .getBucketTagging: produce = getBucketTagging
         case .putBucketTagging: produce = putBucketTagging
         case .deleteBucketTagging: produce = deleteBucketTagging
+        case .listTagsForResource: produce = listTagsForResource
+        case .tagResource: produce = tagResource
+        case .untagResource: produce = untagResource
         case .getBucketPolicy: produce = getBucketPolicy
         case .putBucketPolicy: produce = putBucketPolicy
         case .deleteBucketPolicy: produce = deleteBucketPolicy

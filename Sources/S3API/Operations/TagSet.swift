@@ -70,8 +70,13 @@ package struct TagSet: Sendable, Equatable {
     /// - Throws: `MalformedXML` for another form, `InvalidTag` for tags that cannot be.
     package init(_ document: XMLElement, of resource: Resource) throws(S3Error) {
         guard document.children.count == 1, let set = document.child("TagSet") else { throw .malformedXML }
+        try self.init(list: set, of: resource)
+    }
+
+    /// An element whose children are the `<Tag>` elements, whatever its name.
+    init(list: XMLElement, of resource: Resource) throws(S3Error) {
         var tags: [ResourceTag] = []
-        for element in set.children {
+        for element in list.children {
             guard element.name == "Tag", element.children.count == 2, let key = element.child("Key"),
                 let value = element.child("Value"), key.children.isEmpty, value.children.isEmpty
             else { throw .malformedXML }
@@ -129,17 +134,23 @@ extension S3Error {
     }
 }
 
+extension XMLWriter {
+    mutating func tags(_ tags: [ResourceTag]) {
+        for tag in tags {
+            open("Tag")
+            element("Key", tag.key)
+            element("Value", tag.value)
+            close("Tag")
+        }
+    }
+}
+
 extension HTTPResponse {
     /// What GetObjectTagging and GetBucketTagging answer.
     init(_ tags: [ResourceTag], headers: HTTPResponseHeaders = .xml) {
         var document = XMLWriter(root: "Tagging")
         document.open("TagSet")
-        for tag in tags {
-            document.open("Tag")
-            document.element("Key", tag.key)
-            document.element("Value", tag.value)
-            document.close("Tag")
-        }
+        document.tags(tags)
         document.close("TagSet")
         self.init(status: .ok, headers: headers, body: .bytes(document.finish(root: "Tagging")))
     }

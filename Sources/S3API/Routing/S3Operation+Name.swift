@@ -3,7 +3,7 @@ extension S3Operation {
     package static let implemented: [S3Operation] = [
         .listBuckets,
         .createBucket, .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning, .putBucketVersioning,
-        .getBucketTagging, .putBucketTagging, .deleteBucketTagging,
+        .getBucketTagging, .putBucketTagging, .deleteBucketTagging, .listTagsForResource, .tagResource, .untagResource,
         .getBucketPolicy, .putBucketPolicy, .deleteBucketPolicy, .getBucketPolicyStatus,
         .getBucketCors, .putBucketCors, .deleteBucketCors,
         .getPublicAccessBlock, .putPublicAccessBlock, .deletePublicAccessBlock,
@@ -30,6 +30,9 @@ extension S3Operation {
         case .getBucketTagging: "GetBucketTagging"
         case .putBucketTagging: "PutBucketTagging"
         case .deleteBucketTagging: "DeleteBucketTagging"
+        case .listTagsForResource: "ListTagsForResource"
+        case .tagResource: "TagResource"
+        case .untagResource: "UntagResource"
         case .getBucketPolicy: "GetBucketPolicy"
         case .putBucketPolicy: "PutBucketPolicy"
         case .deleteBucketPolicy: "DeleteBucketPolicy"

@@ -5,6 +5,7 @@ package enum S3Router {
     /// - Throws: `MethodNotAllowed` (405, with `Allow`) for a method that the resource does not have, `InvalidArgument` for a
     ///   part without its upload or an unknown `list-type`.
     package static func route(method: HTTPMethod, target: S3Target, headers: HTTPHeaders) throws(S3Error) -> S3Operation {
+        if target.isResourceTags { return try S3Control.taggingOperation(method: method, bucket: target.bucket) }
         let level = level(of: target)
         for item in target.query.items {
             if let operation = try route(subresource: item.name, method: method, level: level, target: target, headers: headers)

@@ -16,6 +16,8 @@ package struct S3Target: Sendable, Equatable {
     package var path: [UInt8]
     /// The host names the bucket, not the path.
     package private(set) var isVirtualHosted = false
+    /// The path is that of S3 Control for the tags of `bucket`, which is empty if its ARN is not a bucket's.
+    private(set) var isResourceTags = false
 
     /// - Parameters:
     ///   - target: in origin form (`/bucket/key?query`) or absolute form (RFC 9112, 3.2.2: a server accepts both).
@@ -56,13 +58,17 @@ package struct S3Target: Sendable, Equatable {
         guard !(name.isEmpty && afterSlash.count > 0) else { throw .invalidBucketName(name, .length) }
     }
 
-    /// What the target means in the S3 Control API, whose paths could be those of objects. There the public access block of an account is
-    /// `/v20180820/configuration/publicAccessBlock`; here it is a sub-resource of the service.
+    /// What the target means in the S3 Control API, whose paths could be those of objects. The public access block of an account
+    /// becomes a sub-resource of the service.
     var resourceOfAccount: S3Target {
-        guard path.elementsEqual("/v20180820/configuration/publicAccessBlock".utf8) else { return self }
         var target = self
-        (target.bucket, target.key) = ("", [])
-        target.query = S3Query(items: [S3Query.Item(name: "publicAccessBlock", value: nil)])
+        if path.elementsEqual(S3Control.publicAccessBlockPath.utf8) {
+            (target.bucket, target.key) = ("", [])
+            target.query = S3Query(items: [S3Query.Item(name: "publicAccessBlock", value: nil)])
+        } else if path.starts(with: S3Control.tagsPathPrefix.utf8) {
+            let arn = path.dropFirst(S3Control.tagsPathPrefix.utf8.count)
+            (target.bucket, target.key, target.isResourceTags) = (S3Control.bucket(arn: arn) ?? "", [], true)
+        }
         return target
     }
 

@@ -259,7 +259,11 @@ package final class S3Service<Engine: MetadataEngine>: HTTPRequestHandler {
     }
 
     private func errorResponse(_ error: S3Error, _ request: HTTPRequest, requestID: String) -> HTTPResponse {
-        errorResponse(error, method: request.method, target: request.target, requestID: requestID)
+        var response = errorResponse(error, method: request.method, target: request.target, requestID: requestID)
+        if case .bytes(let document) = response.body, S3Control.isAddressed(target: request.target, headers: request.headers) {
+            response.body = .bytes(S3Control.errorDocument(wrapping: document))
+        }
+        return response
     }
 
     private func errorResponse(_ error: S3Error, method: HTTPMethod, target: String, requestID: String) -> HTTPResponse {

@@ -39,7 +39,7 @@ struct BucketOperationTests {
             ("", nil), ("<LocationConstraint/>", nil), ("<LocationConstraint>us-east-1</LocationConstraint>", nil),
             ("<LocationConstraint>eu-west-1</LocationConstraint>", nil),
             ("<LocationConstraint>mars</LocationConstraint>", "InvalidLocationConstraint"),
-            ("<Tags><Tag/></Tags>", "NotImplemented"), ("<LocationConstraint>", "MalformedXML"),
+            ("<Tags><Tag/></Tags>", "MalformedXML"), ("<LocationConstraint>", "MalformedXML"),
         ] as [(String, String?)])
     func constraint(content: String, code: String?) async throws {
         let service = try await OperationsHarness(region: "eu-west-1")
