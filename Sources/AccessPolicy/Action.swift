@@ -1,5 +1,5 @@
-/// What AWS's service authorization reference lists for S3, IAM and STS. The name of a case is that of the action, with a small
-/// first letter. The order counts: actions that apply to the same things stand together.
+/// What AWS's service authorization reference lists for S3, IAM and STS, and what MinIO adds. The name of a case is that of the action,
+/// with a small first letter. The order counts: actions that apply to the same things stand together.
 package enum Action: UInt16, CaseIterable, Sendable {
     // s3: on objects.
     case abortMultipartUpload, bypassGovernanceRetention, deleteObject, deleteObjectTagging, deleteObjectVersion,
@@ -9,6 +9,8 @@ package enum Action: UInt16, CaseIterable, Sendable {
         listMultipartUploadParts, objectOwnerOverrideToBucketOwner, putObject, putObjectAcl, putObjectLegalHold,
         putObjectRetention, putObjectTagging, putObjectVersionAcl, putObjectVersionTagging, replicateDelete,
         replicateObject, replicateTags, restoreObject, updateObjectEncryption
+    // s3: MinIO's own, on objects.
+    case putObjectFanOut, resetBucketReplicationState
     // s3: on buckets.
     case createBucket, createBucketMetadataTableConfiguration, deleteBucket, deleteBucketMetadataTableConfiguration,
         deleteBucketPolicy, deleteBucketWebsite, getAccelerateConfiguration, getAnalyticsConfiguration, getBucketAbac,
@@ -24,6 +26,8 @@ package enum Action: UInt16, CaseIterable, Sendable {
         putIntelligentTieringConfiguration, putInventoryConfiguration, putLifecycleConfiguration, putMetricsConfiguration,
         putReplicationConfiguration, tagResource, untagResource, updateBucketMetadataInventoryTableConfiguration,
         updateBucketMetadataJournalTableConfiguration
+    // s3: MinIO's own, on buckets.
+    case forceDeleteBucket, getBucketQOS, listenBucketNotification, listenNotification, putBucketQOS
     // s3: on the account, and on what only AWS has.
     case associateAccessGrantsIdentityCenter, createAccessGrant, createAccessGrantsInstance, createAccessGrantsLocation,
         createAccessPoint, createAccessPointForObjectLambda, createJob, createMultiRegionAccessPoint,

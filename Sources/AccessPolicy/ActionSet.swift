@@ -1,6 +1,6 @@
 /// The actions of a statement: one bit for each, so that a decision looks at no names.
 struct ActionSet: Sendable {
-    private var words: [6 of UInt64] = .init(repeating: 0)
+    private var words: [7 of UInt64] = .init(repeating: 0)
 
     private static let all = ActionSet(Action.allCases)
 
@@ -8,8 +8,8 @@ struct ActionSet: Sendable {
         for action in actions { insert(action) }
     }
 
-    /// - Parameter texts: of the element `Action`: `*`, `s3:GetObject` or `s3:Get*`. Actions of services that are not ours are
-    ///   fine and never asked for.
+    /// - Parameter texts: of the element `Action`: `*`, `s3:GetObject` or `s3:Get*`. As on AWS, an identity policy may name
+    ///   actions that do not exist here. They are never asked for.
     init(_ texts: [String], in kind: Policy.Kind) throws(MalformedPolicy) {
         var patterns: [Action.Service: PatternList] = [:]
         for written in texts {
@@ -38,7 +38,8 @@ struct ActionSet: Sendable {
             }
             guard let service else { continue }
             let name = text.utf8[prefix.endIndex...].dropFirst()
-            guard name.contains(where: { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") }) else {
+            guard text.hasWildcards else {
+                if kind == .identity { continue }
                 throw MalformedPolicy("Policy has invalid action: \(written)")
             }
             try patterns[service, default: PatternList(.wildcards)].append(String(Substring(name)), variablesOf: nil)
@@ -62,6 +63,8 @@ struct ActionSet: Sendable {
         words[Int(action.rawValue >> 6)] >> UInt64(action.rawValue & 63) & 1 == 1
     }
 
+    var isEmpty: Bool { words.indices.allSatisfy { words[$0] == 0 } }
+
     var inverted: ActionSet {
         var others = Self.all
         for index in words.indices { others.words[index] &= ~words[index] }
@@ -73,6 +76,10 @@ struct ActionSet: Sendable {
         let names = actions.map { ($0, Array($0.name.lowercased().utf8.drop { $0 != UInt8(ascii: ":") }.dropFirst())) }
         return Dictionary(grouping: names) { _, name in name[0] }
     }
+}
+
+extension String {
+    var hasWildcards: Bool { utf8.contains { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") } }
 }
 
 extension UInt8 {

@@ -85,6 +85,7 @@ extension Condition {
             return patterns.areFixed(before: ":") && !patterns.matches(Principal.anonymous.userID)
         case (.known(.dataAccessPointARN), .texts(let patterns)): return patterns.areFixed(before: ":accesspoint/")
         case (.known(let key), .texts(let patterns)): return key.namesRequester && patterns.areFixed()
+        case (.absent, .texts(let patterns)): return patterns.areFixed()
         default: return false
         }
     }

@@ -2,6 +2,8 @@
 enum ConditionKey: Hashable, Sendable {
     case asked(ContextKey)
     case known(KnownKey)
+    /// One of `absentNames` or `absentListNames`.
+    case absent(isList: Bool)
 }
 
 enum KnownKey: String, CaseIterable, Sendable {
@@ -43,18 +45,35 @@ extension KnownKey {
 }
 
 extension ConditionKey {
+    /// More keys that AWS leaves out of a request which involves no virtual network, organization, other service, access point, access
+    /// grant or second factor. No request here does, so a policy that was written for AWS means the same.
+    private static let absentNames = [
+        "aws:AssumedRoot", "aws:CalledViaFirst", "aws:CalledViaLast", "aws:ChatbotSourceArn",
+        "aws:Ec2InstanceSourcePrivateIPv4",
+        "aws:Ec2InstanceSourceVpc", "aws:MultiFactorAuthAge", "aws:PrincipalServiceName", "aws:ResourceOrgID",
+        "aws:SourceOrgID",
+        "aws:SourceVpcArn", "aws:VpcSourceIp", "aws:VpceAccount", "aws:VpceOrgID", "s3:AccessGrantsInstanceArn",
+        "s3:AccessPointNetworkOrigin",
+    ]
+    private static let absentListNames = [
+        "aws:CalledVia", "aws:PrincipalOrgPaths", "aws:PrincipalServiceNamesList", "aws:ResourceOrgPaths", "aws:SourceOrgPaths",
+        "aws:VpceOrgPaths",
+    ]
+
     private static let named: [String: ConditionKey] = {
         var keys: [String: ConditionKey] = [:]
         for name in ContextKey.Name.allCases where name != .claim {
             keys[name.rawValue.lowercased()] = .asked(ContextKey(name))
         }
         for key in KnownKey.allCases { keys[key.rawValue.lowercased()] = .known(key) }
+        for name in absentNames { keys[name.lowercased()] = .absent(isList: false) }
+        for name in absentListNames { keys[name.lowercased()] = .absent(isList: true) }
         return keys
     }()
 
     /// Keys are the same in any case.
     /// - Parameter kind: of the policy that has the key.
-    /// - Returns: nil: AWS has no such key.
+    /// - Returns: nil: there is no such key here.
     /// - Throws: if no request has an answer to it here. A denial that depends on it would not be seen to fail.
     init?(_ text: Substring, in kind: Policy.Kind) throws(MalformedPolicy) {
         let name = Substring(text.utf8.prefix { $0 != UInt8(ascii: "/") })
@@ -85,7 +104,9 @@ extension ConditionKey {
     }
 
     /// Has many values in one request.
-    var isList: Bool { self == .asked(ContextKey(.tagKeys)) || self == .asked(ContextKey(.requestObjectTagKeys)) }
+    var isList: Bool {
+        [.asked(ContextKey(.tagKeys)), .asked(ContextKey(.requestObjectTagKeys)), .absent(isList: true)].contains(self)
+    }
 }
 
 extension Request {

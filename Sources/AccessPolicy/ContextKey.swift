@@ -3,6 +3,7 @@ package struct ContextKey: Hashable, Sendable {
     package enum Name: String, CaseIterable, Sendable {
         case currentTime = "aws:CurrentTime"
         case epochTime = "aws:EpochTime"
+        case federatedProvider = "aws:FederatedProvider"
         case multiFactorAuthPresent = "aws:MultiFactorAuthPresent"
         case principalTag = "aws:PrincipalTag"
         case referer = "aws:Referer"
@@ -61,21 +62,13 @@ package struct ContextKey: Hashable, Sendable {
         /// What an identity provider says of a web identity; the tag is the whole key, like `accounts.google.com:aud`.
         case claim = "claim"
 
-        /// Whether a request that such a policy decides can answer it. What IAM, STS and tags answer, no request to S3 answers on
-        /// AWS; only a bucket's policy has no use for it.
+        /// Whether a request that such a policy decides can answer it. A bucket's policy has no use for the keys of IAM and STS.
         func isAnswered(in kind: Policy.Kind) -> Bool {
             switch self {
-            case .currentTime, .epochTime, .secureTransport, .sourceIP, .userAgent, .referer, .principalTag, .tokenIssueTime,
-                .multiFactorAuthPresent, .signatureAge,
-                .prefix, .delimiter, .maxKeys, .signatureVersion, .authType, .versionID, .ifMatch, .ifNoneMatch,
-                .existingObjectTag, .requestObjectTag, .requestObjectTagKeys, .accessControlList, .grantFullControl, .grantRead,
-                .grantReadACP, .grantWrite, .grantWriteACP, .copySource, .metadataDirective, .objectOwnership,
-                .objectCreationOperation,
-                .serverSideEncryption, .serverSideEncryptionCustomerAlgorithm, .serverSideEncryptionKMSKeyID, .storageClass,
-                .websiteRedirectLocation:
-                true
-            case .requestedRegion: false
-            default: if case .bucket = kind { false } else { !rawValue.hasPrefix("s3:") }
+            case .requestTag, .resourceTag, .tagKeys, .passedToService, .permissionsBoundary, .policyARN, .taggedResource,
+                .externalID, .roleSessionName, .claim:
+                if case .bucket = kind { false } else { true }
+            default: true
             }
         }
 

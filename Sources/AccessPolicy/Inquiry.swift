@@ -44,6 +44,7 @@ final class Inquiry {
         let asked: ContextKey
         switch key {
         case .known(let key): return request.value(of: key)
+        case .absent: return nil
         case .asked(let key): asked = key
         }
         if let known = answers.first(where: { $0.key == asked }) { return known.value }

@@ -18,8 +18,11 @@ package final class Policy: Sendable {
     package let name: String
     package let kind: Kind
     let statements: [Statement]
+    /// It has the field `ID`, which is how MinIO spells `Id`.
+    let hasMinIOID: Bool
 
-    private init(name: String, kind: Kind, statements: [Statement]) {
+    private init(name: String, kind: Kind, statements: [Statement], hasMinIOID: Bool) {
+        self.hasMinIOID = hasMinIOID
         self.name = name
         self.kind = kind
         self.statements = statements
@@ -40,6 +43,7 @@ package final class Policy: Sendable {
             case ("Version", .text("2008-10-17")): break
             case ("Version", _): throw MalformedPolicy("The policy must contain a valid version string")
             case ("Id", .text) where kind != .identity: break
+            case ("ID", .text): break
             case ("Statement", .array(let values)): written = values
             case ("Statement", .object): written = [value]
             default: throw MalformedPolicy("Unknown field \(field)")
@@ -57,7 +61,7 @@ package final class Policy: Sendable {
                 statements.append(statement)
             } catch { throw error.within("Statement \(statements.count + 1)") }
         }
-        self.init(name: name, kind: kind, statements: statements)
+        self.init(name: name, kind: kind, statements: statements, hasMinIOID: members.contains { $0.key == "ID" })
     }
 
     private static func read(_ json: [UInt8]) throws(MalformedPolicy) -> JSONValue {
@@ -97,7 +101,7 @@ extension Policy {
                 var statement = statement
                 statement.principals?.replaceARNs(by: idsByName)
                 return statement
-            })
+            }, hasMinIOID: hasMinIOID)
     }
 
     /// S3's meaning of "public": some statement allows something to whoever comes. Of use for a bucket's policy.

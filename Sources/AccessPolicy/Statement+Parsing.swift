@@ -16,10 +16,11 @@ extension Statement {
 
         switch field("Sid") {
         case nil: id = nil
-        case .text(let text)? where kind != .identity || text.utf8.allSatisfy({ $0.isLetterOrDigit }):
+        // IAM takes letters and digits only. Policies that were written for MinIO often have hyphens.
+        case .text(let text)? where kind != .identity || text.utf8.allSatisfy({ $0.isLetterOrDigit || "-_".utf8.contains($0) }):
             id = text.isEmpty ? nil : text
         default:
-            throw MalformedPolicy("Statement IDs (SID) must be alpha-numeric. Check that your input satisfies [0-9A-Za-z]*")
+            throw MalformedPolicy("Statement IDs (SID) must be alpha-numeric. Check that your input satisfies [0-9A-Za-z_-]*")
         }
 
         switch field("Effect") {
@@ -39,6 +40,7 @@ extension Statement {
 
         let (actionValue, isNotAction) = try Self.oneOf("Action", "NotAction", field)
         let names = try actionValue.texts()
+        actionNames = names
         actions = try ActionSet(names, in: kind)
         if isNotAction { actions = actions.inverted }
 
@@ -63,13 +65,6 @@ extension Statement {
             do throws(MalformedPolicy) {
                 conditions = try Condition.read(value, in: kind, hasVariables: hasVariables)
             } catch { throw error.within("Condition") }
-        }
-        // On other actions it never has a value, so that a Deny would deny nothing.
-        let asksForTags = conditions.contains { condition in
-            if case .asked(let key) = condition.key { key.name == .existingObjectTag } else { false }
-        }
-        if asksForTags, !Action.allCases.contains(where: { $0.isOnExistingObject && actions.contains($0) }) {
-            throw MalformedPolicy("Conditions do not apply to combination of actions and resources in statement")
         }
     }
 

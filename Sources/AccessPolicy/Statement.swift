@@ -6,6 +6,8 @@ struct Statement: Sendable {
     var principals: PrincipalList?
     var isNotPrincipal: Bool
     var actions: ActionSet
+    /// As they are written. No decision looks at them.
+    var actionNames: [String]
     /// Empty where there is no such element, because the policy belongs to the resource.
     var resources: PatternList
     var isNotResource: Bool

@@ -1,3 +1,4 @@
+package import HTTPServer
 package import NIOCore
 package import NIOHPACK
 
@@ -20,14 +21,19 @@ package final class GRPCPeer: Sendable {
     package let remoteAddress: SocketAddress?
     /// The calls come over TLS.
     package let isSecure: Bool
+    package let tlsVersion: TLSProtocolVersion?
     /// What the client's certificate says of it; nil: it has shown none, or was asked for none. One that was shown has been verified.
     package let certificate: String?
     /// The loop of the connection, on which its handlers run.
     package let eventLoop: any EventLoop
 
-    init(remoteAddress: SocketAddress?, isSecure: Bool, certificate: String?, eventLoop: any EventLoop) {
+    init(
+        remoteAddress: SocketAddress?, isSecure: Bool, tlsVersion: TLSProtocolVersion?, certificate: String?,
+        eventLoop: any EventLoop
+    ) {
         self.remoteAddress = remoteAddress
         self.isSecure = isSecure
+        self.tlsVersion = tlsVersion
         self.certificate = certificate
         self.eventLoop = eventLoop
     }

@@ -115,9 +115,11 @@ extension HTTPConnection {
         exchange.keepsAlive = head.keepsAlive
         phase = .responding
         let number = exchange.number
-        let request = HTTPRequest(
+        if isSecure, case nil = tlsVersion { tlsVersion = TLSProtocolVersion(of: context?.pipeline) }
+        var request = HTTPRequest(
             method: head.method, target: head.target, headers: head.headers, body: body, remoteAddress: remoteAddress,
             isSecure: isSecure, peerCertificate: isSecure ? certificateOfPeer() : nil, eventLoop: loop.eventLoop)
+        request.tlsVersion = tlsVersion
         answer(server.handler.reply(to: request), number: number)
     }
 

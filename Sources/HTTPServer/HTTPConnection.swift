@@ -45,6 +45,8 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     let loop: ServerLoop
     let input: HTTPByteGuard
     let isSecure: Bool
+    /// Known from the first request on.
+    var tlsVersion: TLSProtocolVersion?
     let place: HTTPPlace
 
     var context: ChannelHandlerContext?

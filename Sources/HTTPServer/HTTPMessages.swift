@@ -11,6 +11,7 @@ package struct HTTPRequest: Sendable {
     package var remoteAddress: SocketAddress?
     /// The request came over TLS.
     package var isSecure: Bool
+    package var tlsVersion: TLSProtocolVersion?
     /// What the client's certificate says of it; nil: it has shown none, or was asked for none. One that was shown has been verified.
     package var peerCertificate: String?
     /// The loop of the connection, on which the handler runs.

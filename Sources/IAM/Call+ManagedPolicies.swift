@@ -40,11 +40,13 @@ extension Call {
                     + "delete an existing version.")
         }
         policy.addVersion(document, at: now, isDefault: try parameters.flag("SetAsDefault"))
-        return IAMOutcome(["PolicyVersion": policy.documents.last.map { policy.answer(version: $0) }], [try saved(policy)])
+        let answer: IAMValue = ["PolicyVersion": policy.documents.last.map { policy.answer(version: $0) }]
+        return IAMOutcome(warning(of: document, in: answer), [try saved(policy)])
     }
 
     func getVersion(_ policy: IAMResource) throws(IAMError) -> IAMOutcome {
-        IAMOutcome(["PolicyVersion": policy.answer(version: policy.documents[try versionIndex(policy)], document: true)])
+        let version = policy.documents[try versionIndex(policy)]
+        return IAMOutcome(warning(of: version.text, in: ["PolicyVersion": policy.answer(version: version, document: true)]))
     }
 
     func deleteVersion(_ policy: IAMResource) throws(IAMError) -> IAMOutcome {

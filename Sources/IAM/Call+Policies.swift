@@ -15,12 +15,24 @@ extension Call {
         guard text.utf8.count <= Self.documentByteCountMax else {
             throw .limitExceeded("Cannot exceed quota for PolicySize: \(Self.documentByteCountMax)")
         }
+        // A simulation stores nothing, and may be asked what a stored policy does.
+        let isStored = action != .simulateCustomPolicy && action != .simulatePrincipalPolicy
+        let policy: Policy
         do throws(MalformedPolicy) {
-            let policy = try Policy(Array(text.utf8), kind: kind, name: name)
-            // A simulation may be asked what a stored policy does.
-            if action != .simulateCustomPolicy, action != .simulatePrincipalPolicy { try policy.checkIsEvaluated() }
-            return policy
+            policy = try Policy(Array(text.utf8), kind: kind, name: name)
+            if isStored { try policy.checkIsEvaluated(issuers: request.issuers) }
         } catch { throw .malformedPolicy(error.description) }
+        if isStored, !request.canStoreWiderPolicies, let feature = policy.newerThanVersion8 {
+            throw .olderMembers(lack: feature)
+        }
+        return policy
+    }
+
+    /// The answer with the field `Warnings`, if the identity policy deserves any. AWS has no such field, and its clients ignore it.
+    func warning(of text: String, in answer: IAMValue) -> IAMValue {
+        let warnings = (try? Policy(Array(text.utf8), kind: .identity, name: ""))?.warnings(issuers: request.issuers) ?? []
+        guard !warnings.isEmpty, case .fields(let fields) = answer else { return answer }
+        return .fields(fields + [IAMValue.Field(name: "Warnings", value: .list(warnings.map { .text($0) }))])
     }
 
     /// Who may assume the role. All who are named must exist.
@@ -65,15 +77,16 @@ extension Call {
             let owner = "\(resource.kind.rawValue) \(resource.name)"
             throw .limitExceeded("Maximum policy size of \(Self.documentByteCountMax) bytes exceeded for \(owner)")
         }
-        return IAMOutcome([:], [try saved(resource)])
+        return IAMOutcome(warning(of: text, in: [:]), [try saved(resource)])
     }
 
     func getPolicy(_ resource: IAMResource) throws(IAMError) -> IAMOutcome {
         let document = resource.documents[try inlineIndex(resource)]
-        return IAMOutcome([
+        let answer: IAMValue = [
             "\(resource.kind.title)Name": .text(resource.name), "PolicyName": .text(document.name),
             "PolicyDocument": .text(document.text.percentEncoded),
-        ])
+        ]
+        return IAMOutcome(warning(of: document.text, in: answer))
     }
 
     func deletePolicy(_ resource: IAMResource) throws(IAMError) -> IAMOutcome {
@@ -129,6 +142,16 @@ extension Call {
             return policy.path.hasPrefix(prefix) ? policy.attachedAnswer : nil
         }
         return IAMOutcome(page.answer("AttachedPolicies"))
+    }
+}
+
+extension IAMError {
+    /// - Parameter feature: of a policy.
+    package static func olderMembers(lack feature: String) -> IAMError {
+        IAMError(
+            "ServiceUnavailable", 503,
+            "A node of the cluster runs an older release, or is starting. Please try again when all are upgraded: the policy has \(feature)."
+        )
     }
 }
 

@@ -19,7 +19,9 @@ extension Call {
         }
         if new.kind != .group { new.tags = try parameters.tags() }
         guard try directory.resource(new.kind, name: new.name, account: account) == nil else { throw .taken(new) }
-        return IAMOutcome([new.kind.title: new.answer()], [try saved(new), named(new)])
+        var answer: IAMValue = [new.kind.title: new.answer()]
+        if let document = new.documents.first { answer = warning(of: document.text, in: answer) }
+        return IAMOutcome(answer, [try saved(new), named(new)])
     }
 
     func get(_ resource: IAMResource) throws(IAMError) -> IAMOutcome {

@@ -30,6 +30,7 @@ package struct Caller: Sendable {
         // Nobody has a second factor here. As on AWS, only sessions say so.
         case .multiFactorAuthPresent: sessionIssuedAt.map { _ in .flag(false) }
         case .claim: tags[WebIdentity.tagPrefix + key.text]
+        case .federatedProvider: federatedProvider.map { .text($0) }
         default: nil
         }
     }

@@ -13,6 +13,10 @@ package struct IAMRequest {
     package var context: RequestContext = { _ in nil }
     /// The account of an access key of the configuration; nil for all others.
     package var configuredAccount: (_ accessKeyID: String) -> String? = { _ in nil }
+    /// False while a member of the cluster runs a release that lacks what `Policy.newerThanVersion8` finds.
+    package var canStoreWiderPolicies = true
+    /// Of the OpenID providers of the configuration, without `https://`.
+    package var issuers: [String] = []
     /// As many bytes as asked for, from a source that nobody can foresee.
     package var randomBytes: (_ count: Int) -> [UInt8]
     /// Encrypts a secret access key, bound to its id.

@@ -76,6 +76,7 @@ extension S3Request {
             operation: operation, method: .PUT, bucket: bucket, key: Array(key.utf8), query: S3Query(items: items),
             headers: headers, identity: caller.identity, body: .none, requestID: "", nowMilliseconds: caller.nowMilliseconds,
             isSecure: peer.isSecure, remoteAddress: peer.remoteAddress, eventLoop: peer.eventLoop, read: read)
+        tlsVersion = peer.tlsVersion
     }
 
     /// The same of a moment of the past.

@@ -1,3 +1,4 @@
+package import HTTPServer
 package import Metadata
 package import NIOCore
 package import NIOHTTP1
@@ -80,6 +81,9 @@ package struct S3Request: Sendable {
     package var nowMilliseconds: UInt64
     /// The request came over TLS.
     package var isSecure: Bool
+    package var tlsVersion: TLSProtocolVersion?
+    /// What its signature says of the body.
+    var contentHash = ContentHash.unsigned
     package var remoteAddress: SocketAddress?
     /// The bucket was named by the host, not by the path.
     package var isVirtualHosted: Bool

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Addresses
 import ServerSettings
 import IAM
 import S3API
@@ -13,7 +14,11 @@ enum BootstrapCheck {
                 continue
             }
             do throws(MalformedPolicy) {
-                warn(of: try Policy(Array(policy.document.utf8), kind: .identity, name: policy.name), at: place, report)
+                let compiled = try Policy(Array(policy.document.utf8), kind: .identity, name: policy.name)
+                warn(of: compiled, at: place, report)
+                for warning in compiled.warnings(issuers: configuration.openID.providers.map(\.issuer.name)) {
+                    report(.warning, place, "may have a mistake. \(warning)")
+                }
             } catch {
                 report(.error, place, "is no policy: \(error)")
             }

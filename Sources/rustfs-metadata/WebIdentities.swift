@@ -1,3 +1,4 @@
+import Addresses
 import ServerSettings
 import IAM
 import Logging
@@ -7,9 +8,11 @@ import S3API
 /// Has the tokens of AssumeRoleWithWebIdentity verified by the providers of the configuration.
 struct WebIdentities: WebIdentityVerifier {
     private let verifier: OpenIDVerifier
+    let issuers: [String]
 
     init(_ configuration: ServerConfiguration.OpenID, logger: Logger) {
         verifier = OpenIDVerifier(configuration.providers.map(OpenIDProvider.init), logger: logger)
+        issuers = configuration.providers.map(\.issuer.name)
     }
 
     func identity(token: String, nowMilliseconds: UInt64) async throws(IAMError) -> WebIdentity {

@@ -35,6 +35,7 @@ struct DocumentTests {
         "A statement of an identity policy",
         arguments: [
             (allow, nil), ("'Sid':'',\(allow)", nil), ("'Sid':'a b',\(allow)", "alpha-numeric"),
+            ("'Sid':'read-only_1',\(allow)", nil),
             ("\(allow),'Effect':'Deny'", "Duplicate field"),
             ("\(allow),'Principal':'*'", "should not specify a principal"),
             ("\(allow),'Extra':1", "Unknown field Extra"), ("\(allow),'NotAction':'*'", "either Action or NotAction"),
@@ -42,7 +43,7 @@ struct DocumentTests {
             ("'Effect':'Allow','Resource':'*'", "field Action"), ("'Effect':'Allow','Action':'*'", "field Resource"),
             ("'Effect':'Allow','Action':[],'Resource':'*'", "must not be empty"),
             ("'Effect':'Allow','Action':1,'Resource':'*'", "type string"),
-            ("'Effect':'Allow','Action':'s3:ListObjects','Resource':'*'", "invalid action: s3:ListObjects"),
+            ("'Effect':'Allow','Action':'s3:ListObjects','Resource':'*'", nil),
             ("'Effect':'Allow','Action':'GetObject','Resource':'*'", "prefaced by a vendor"),
             ("'Effect':'Allow','Action':['ec2:RunInstances','s3:Nothing*'],'Resource':'*'", nil),
             ("'Effect':'Allow','Action':'*','Resource':'logs/*'", "must be in ARN format"),
@@ -50,7 +51,7 @@ struct DocumentTests {
             ("'Effect':'Allow','Action':'*','Resource':'arn:aws:s3:::${aws:username'", "invalid policy variable"),
             ("'Effect':'Allow','Action':'*','Resource':'arn:aws:s3:::${aws:nobody}'", "invalid policy variable"),
             ("'Effect':'Allow','Action':'*','Resource':'arn:aws:s3:::${aws:TagKeys}'", "invalid policy variable"),
-            ("'Effect':'Allow','Action':'*','Resource':'arn:aws:s3:::a/${s3:TlsVersion}'", "s3:TlsVersion is not supported"),
+            ("'Effect':'Allow','Action':'*','Resource':'arn:aws:s3:::a/${aws:CalledVia}'", "invalid policy variable"),
             ("'Effect':'Allow','Action':'*','Resource':'arn:aws:iam::${aws:userid}:user/a'", "must be in ARN format"),
         ])
     func statements(statement: String, reason: String?) {
@@ -72,7 +73,7 @@ struct DocumentTests {
             ("'StringEquals':{'aws:PrincipalTag/':'a'}", "invalid condition key"),
             ("'StringEquals':{'aws:username/a':'a'}", "invalid condition key"),
             ("'StringEquals':{'aws:a.b:c':'a'}", "invalid condition key"),
-            ("'StringEquals':{'s3:TlsVersion':'a'}", "condition key s3:TlsVersion is not supported"),
+            ("'StringEquals':{'s3:BucketTag/a':'a'}", "invalid condition key"),
             ("'StringEquals':'a'", "must have a key"), ("'StringEquals':{'aws:username':{}}", "type string"),
             ("'NumericEquals':{'s3:max-keys':'ten'}", "Invalid value"),
             ("'NumericEquals':{'s3:max-keys':'nan'}", "Invalid value"),
@@ -110,6 +111,8 @@ struct DocumentTests {
                 "Action does not apply to any resource"
             ),
             ("'Principal':'*','Action':'s3:ListAllMyBuckets','Resource':'*'", "Action does not apply to any resource"),
+            ("'Principal':'*','Action':'s3:HeadBucket','Resource':'*'", "Policy has invalid action"),
+            ("'Principal':'*','Action':'s3:ListenBucketNotification','Resource':'arn:aws:s3:::logs'", nil),
             ("'Principal':'*','Action':'iam:*','Resource':'*'", "Policy has invalid action"),
             ("'NotPrincipal':{'AWS':'111122223333'},'Action':'s3:*','Resource':'*'", "NotPrincipal is not supported"),
             ("'Principal':'alice','Action':'s3:*','Resource':'*'", "Invalid principal"),
@@ -121,8 +124,8 @@ struct DocumentTests {
             ),
             ("'Principal':{'Somebody':'a'},'Action':'s3:*','Resource':'*'", "Invalid principal"),
             (
-                "'Principal':'*','Action':'s3:*','Resource':'*','Condition':{'StringEquals':{'aws:RequestTag/a':'a'}}",
-                "aws:RequestTag/a is not supported"
+                "'Principal':'*','Action':'s3:*','Resource':'*','Condition':{'StringEquals':{'aws:ResourceTag/a':'a'}}",
+                "aws:ResourceTag/a is not supported"
             ),
             ("'Principal':{},'Action':'s3:*','Resource':'*'", "Invalid principal"),
         ])

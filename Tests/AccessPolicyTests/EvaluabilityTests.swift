@@ -21,6 +21,11 @@ struct EvaluabilityTests {
             ("s3:*", "sts:ExternalId", false), ("ec2:*", "aws:ResourceTag/a", true), ("s3:*", "aws:SourceIp", true),
             ("s3:*", "id.example.com:sub", true), ("s3:*", "keycloak:8443/realms/a:aud", true),
             ("s3:*", "id.example.com:groups", false),
+            ("s3:PutObject", "s3:ExistingObjectTag/a", false), ("s3:GetObject", "s3:ExistingObjectTag/a", true),
+            ("s3:GetObject", "s3:if-match", false), ("s3:DeleteObject", "s3:if-match", true),
+            ("s3:DeleteObject", "s3:if-none-match", false), ("s3:GetObject", "s3:TlsVersion", true),
+            ("s3:PutObject", "s3:LocationConstraint", false), ("s3:CreateBucket", "s3:LocationConstraint", true),
+            ("iam:*", "aws:RequestedRegion", true), ("s3:*", "aws:VpcSourceIp", true),
         ])
     func keys(action: String, key: String, isEvaluated: Bool) throws {
         let start = "{'Effect':'Deny','Action':'\(action)',"
@@ -31,6 +36,25 @@ struct EvaluabilityTests {
             let found = try problem(.identity, start + rest)
             #expect(isEvaluated ? found == nil : found?.contains(key) == true, "\(rest): \(found ?? "accepted")")
         }
+    }
+
+    @Test("An identity policy asks for claims of the providers that are configured")
+    func issuers() throws {
+        let policy = try Fixtures.policy(
+            .identity, "{'Effect':'Deny','Action':'*','Resource':'arn:aws:s3:::a/${id.example.com/a:sub}'}")
+        try policy.checkIsEvaluated(issuers: ["other", "ID.example.com/a"])
+        #expect(policy.warnings(issuers: ["id.example.com/a"]).isEmpty)
+        #expect(throws: MalformedPolicy.self) { try policy.checkIsEvaluated(issuers: ["id.example.com"]) }
+        // Without any provider there is no session that it could fail to deny.
+        try policy.checkIsEvaluated(issuers: [])
+        #expect(policy.warnings(issuers: []).first?.contains("no session has id.example.com/a:sub") == true)
+    }
+
+    @Test("Keys of what only AWS has are absent")
+    func absentKeys() throws {
+        #expect(try Fixtures.holds("'Null':{'aws:MultiFactorAuthAge':true,'aws:VpcSourceIp':true}"))
+        #expect(try Fixtures.holds("'StringNotEquals':{'aws:ResourceOrgID':'o-1'}"))
+        #expect(try !Fixtures.holds("'ForAnyValue:StringLike':{'aws:PrincipalOrgPaths':'*'}"))
     }
 
     @Test(

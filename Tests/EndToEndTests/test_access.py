@@ -101,7 +101,7 @@ def test_a_policy_that_is_none_is_refused(s3, bucket):
     for change in (
         {"Action": "s3:Nothing"}, {"Effect": "Perhaps"}, {"Resource": "arn:aws:s3:::another/*"}, {"Principal": {"AWS": "nobody"}},
         {"Condition": {"StringSmells": {"s3:prefix": "x"}}}, {"Condition": {"StringEquals": {"s3:nothing": "x"}}},
-        {"Condition": {"StringEquals": {"s3:TlsVersion": "1.3"}}}, {"Extra": 1},
+        {"Condition": {"StringEquals": {"aws:ResourceTag/team": "a"}}}, {"Extra": 1},
     ):
         assert error_of(lambda: put_policy(s3, bucket, {**good, **change}))[:2] == (400, "MalformedPolicy"), change
     assert error_of(lambda: s3.put_bucket_policy(Bucket=bucket, Policy="{" * 10_000))[1] == "MalformedPolicy"

@@ -298,3 +298,16 @@ def test_nodes_that_start_together_come_to_the_same(own_cluster, tmp_path):
     status, answer = ask(cluster.nodes[0], "POST", "/iam", {"action": "ListGroups"})
     assert status == 200 and [group["GroupName"] for group in answer["Groups"]] == ["programs"]
     assert ask(cluster.nodes[0], "POST", "/iam", {"action": "NoSuchThing"})[1]["code"] == "InvalidAction"
+
+
+def test_an_action_that_does_not_exist_is_stored_with_a_warning(server, admin, tmp_path):
+    file = tmp_path / "typo.json"
+    for command, action, meant in ("create", "s3:HeadBucket", "s3:ListBucket"), ("update", "s3:GetObjcet", "s3:GetObject"):
+        file.write_text(document("*", action=[action, "s3:PutObject"]))
+        warning = f"Warning: Statement 1: {action} matches no action of this service. Did you mean {meant}?\n"
+        for arguments in (command, "typo", file), ("show", "typo"):
+            run = rustfs_admin("policy", *arguments, "--endpoint", server.admin_url)
+            assert (run.code, run.err) == (0, warning), run
+    file.write_text(document("*"))
+    assert rustfs_admin("policy", "update", "typo", file, "--endpoint", server.admin_url).err == ""
+    admin("policy", "delete", "typo")

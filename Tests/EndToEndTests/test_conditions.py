@@ -1,13 +1,22 @@
 """A condition of a policy is either evaluated as on AWS, or the policy is refused."""
 
+import base64
 import datetime
+import functools
+import hashlib
+import http.client
 import json
+import ssl
 from unittest import mock
 
 import boto3
 import pytest
 import requests
 from support.clients import REGION, error_of, make_client, make_user, raw
+from support.cluster import wait_until
+from support.server import USERS
+from test_process import start_with_tls
+from test_python_client import connect
 
 
 def policy(*statements):
@@ -91,3 +100,173 @@ def test_the_age_of_a_url_counts_for_the_source_of_a_copy(s3, bucket):
         with mock.patch("botocore.auth.get_current_datetime", return_value=then):
             url = s3.generate_presigned_url("copy_object", {"Bucket": bucket, "Key": "copy", "CopySource": source})
         assert requests.put(url, headers={"x-amz-copy-source": source}, timeout=30).status_code == status
+
+
+def allow_anybody(s3, bucket, condition, *others):
+    arn = f"arn:aws:s3:::{bucket}"
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": [arn, f"{arn}/*"], "Condition": condition}
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy(statement, *others))
+
+
+def test_a_version_counts_only_where_one_is_meant(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k", Body=b"body")
+    allow_anybody(s3, bucket, {"StringEquals": {"s3:VersionId": "null"}})
+    requests_ = [("GET", "/k"), ("PUT", "/k"), ("GET", ""), ("GET", "?policy"), ("POST", "/k?uploads")]
+    statuses = [raw(server, method, f"/{bucket}{path}{'&' if '?' in path else '?'}versionId=null", sign=False).status
+                for method, path in requests_]
+    assert statuses == [200, 403, 403, 403, 403]
+
+
+TAGGING = b"<Tagging><TagSet/></Tagging>"
+
+
+@pytest.mark.parametrize("key, header, value", [
+    ("s3:x-amz-storage-class", "x-amz-storage-class", "STANDARD"), ("s3:x-amz-acl", "x-amz-acl", "bucket-owner-full-control"),
+    ("s3:x-amz-website-redirect-location", "x-amz-website-redirect-location", "/a"), ("s3:if-none-match", "if-none-match", "*"),
+    ("s3:object-lock-legal-hold", "x-amz-object-lock-legal-hold", "OFF"), ("s3:RequestObjectTag/a", "x-amz-tagging", "a=b"),
+])
+def test_a_header_counts_only_where_it_is_acted_on(server, s3, bucket, key, header, value):
+    allow_anybody(s3, bucket, {"StringEquals": {key: value.removeprefix("a=")}})
+    assert raw(server, "PUT", f"/{bucket}/k", sign=False).status == 403
+    # The tags need a second action, which sees the same headers.
+    assert raw(server, "PUT", f"/{bucket}/k", {"x-amz-tagging": "a=b", header: value}, sign=False).status == 200
+    upload = s3.create_multipart_upload(Bucket=bucket, Key="k")["UploadId"]
+    for method, path, body in (
+        ("GET", "/k", b""), ("DELETE", "/k", b""), ("GET", "", b""), ("DELETE", "?policy", b""), ("PUT", "/k?tagging", TAGGING),
+        ("PUT", f"/k?partNumber=1&uploadId={upload}", b"part"),
+    ):
+        assert raw(server, method, f"/{bucket}{path}", {header: value}, body, sign=False).status == 403, (method, path)
+
+
+def test_sources_do_not_see_the_headers_of_their_targets(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="source", Body=b"body", StorageClass="REDUCED_REDUNDANCY")
+    condition = {"StringEquals": {"s3:x-amz-storage-class": "REDUCED_REDUNDANCY"}}
+    header = {"x-amz-storage-class": "REDUCED_REDUNDANCY"}
+
+    def statuses():
+        return [raw(server, "PUT", f"/{bucket}/copy", header | {"x-amz-copy-source": f"{bucket}/source"}, user="bob").status,
+                raw(server, "PUT", f"/{bucket}/moved?renameObject", header | {"x-amz-rename-source": "source"}, user="bob").status]
+
+    allow_anybody(s3, bucket, condition)
+    assert statuses() == [403, 403]
+    allow_anybody(s3, bucket, condition, {
+        "Effect": "Allow", "Principal": "*", "Action": ["s3:GetObject", "s3:DeleteObject"], "Resource": f"arn:aws:s3:::{bucket}/source"})
+    assert statuses() == [200, 200]
+
+
+def test_a_form_is_decided_by_the_fields_that_an_upload_acts_on(server, s3, bucket):
+    def post(field, value):
+        return requests.post(f"{server.s3_url}/{bucket}", {"key": "k", field: value}, files={"file": b"x"}, timeout=30).status_code
+
+    for field, value, status in ("x-amz-storage-class", "STANDARD", 204), ("x-amz-metadata-directive", "COPY", 403):
+        allow_anybody(s3, bucket, {"StringEquals": {f"s3:{field}": value}})
+        assert post(field, value) == status
+
+
+def test_each_key_of_a_deletion_has_its_own_version_and_etag(server, s3, bob, bucket):
+    etag = s3.put_object(Bucket=bucket, Key="k", Body=b"body")["ETag"]
+
+    def outcome(**item):
+        answer = bob.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "k", **item}]})
+        return answer["Errors"][0]["Code"] if "Errors" in answer else "deleted"
+
+    allow_anybody(s3, bucket, {"Null": {"s3:if-match": "false"}})
+    assert [outcome(), outcome(ETag=etag)] == ["AccessDenied", "deleted"]
+    s3.put_object(Bucket=bucket, Key="k", Body=b"body")
+    allow_anybody(s3, bucket, {"StringEquals": {"s3:VersionId": "null"}})
+    body = b"<Delete><Object><Key>k</Key></Object></Delete>"
+    reply = raw(server, "POST", f"/{bucket}?delete&versionId=null", {"content-md5": md5(body)}, body, user="bob")
+    assert [reply.code, outcome(VersionId="null")] == ["AccessDenied", "deleted"]
+
+
+def md5(body):
+    return base64.b64encode(hashlib.md5(body).digest()).decode()
+
+
+def test_a_policy_demands_signed_bodies(server, s3, bucket):
+    def statuses():
+        url = s3.generate_presigned_url("put_object", {"Bucket": bucket, "Key": "k"})
+        return [raw(server, "PUT", f"/{bucket}/k", body=b"one").status, raw(server, "PUT", f"/{bucket}/k", body=b"two").status,
+                raw(server, "PUT", f"/{bucket}/k", body=b"one", payload_hash="UNSIGNED-PAYLOAD").status,
+                requests.put(url, data=b"one", timeout=30).status_code]
+
+    for value, expected in ("UNSIGNED-PAYLOAD", [200, 200, 403, 403]), (hashlib.sha256(b"one").hexdigest(), [403, 200, 200, 200]):
+        statement = deny(bucket, "s3:PutObject", {"StringEquals": {"s3:x-amz-content-sha256": value}})
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy(statement | {"Principal": "*"}))
+        assert statuses() == expected
+
+
+def test_a_policy_demands_a_version_of_tls(own_server, tmp_path):
+    start_with_tls(own_server, tmp_path)
+    certificate = tmp_path / "cert.pem"
+    s3 = boto3.client("s3", endpoint_url=own_server.s3_url, region_name=REGION, verify=str(certificate),
+                      aws_access_key_id="rustfsadmin", aws_secret_access_key="rustfsadmin")
+    s3.create_bucket(Bucket="modern")
+    allow_anybody(s3, "modern", {"NumericGreaterThan": {"s3:TlsVersion": 1.2}})
+    for version, status in (ssl.TLSVersion.TLSv1_2, 403), (ssl.TLSVersion.TLSv1_3, 200):
+        context = ssl.create_default_context(cafile=certificate)
+        context.maximum_version = version
+        connection = http.client.HTTPSConnection(*own_server.address, context=context, timeout=30)
+        connection.request("GET", "/modern")
+        assert connection.getresponse().status == status
+        connection.close()
+    form = requests.post(f"{own_server.s3_url}/modern", {"key": "k"}, files={"file": b"x"}, verify=certificate, timeout=30)
+    assert form.status_code == 204
+    with connect(own_server, keys=USERS["bob"], tls=certificate) as client:
+        assert client.get_object("modern", "k").data == b"x"
+
+
+def test_policies_see_the_region_of_the_service(own_server):
+    own_server.environment = {"RUSTFS_REGION": "eu-west-1"}
+    own_server.start()
+
+    def client(service, keys):
+        return boto3.client(service, endpoint_url=own_server.s3_url, region_name="eu-west-1", aws_access_key_id=keys[0],
+                            aws_secret_access_key=keys[1])
+
+    for region in "eu-west-1", "eu-west-2":
+        keys = make_user(own_server, region, {"Action": "*", "Condition": {"StringEquals": {"aws:RequestedRegion": region}}})
+        maker = make_user(
+            own_server, f"in-{region}", {"Action": "s3:*", "Condition": {"StringEquals": {"s3:LocationConstraint": region}}})
+        for call in (
+            client("s3", keys).list_buckets, client("iam", keys).list_users,
+            functools.partial(client("s3", maker).create_bucket, Bucket=region, CreateBucketConfiguration={"LocationConstraint": region}),
+        ):
+            assert call() if region == "eu-west-1" else error_of(call)[0] == 403
+        assert error_of(client("s3", maker).list_buckets)[0] == 403
+
+
+def test_what_an_older_member_would_misread_waits_for_the_upgrade(own_cluster):
+    aged = deny("first", "s3:GetObject", {"NumericGreaterThan": {"s3:signatureAge": 1000}})
+    cluster = own_cluster(extra=f"bootstrap:\n  policies: [{{name: aged, document: {policy(aged)}}}]\n  buckets: [{{name: later}}]\n")
+    node, _, older = cluster.nodes
+    older.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
+    cluster.start()
+    s3, iam = make_client(node), make_client(node, service="iam")
+    s3.create_bucket(Bucket="first")
+    account = make_client(node, service="sts").get_caller_identity()["Account"]
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": account}}
+    role = iam.create_role(RoleName="plain", AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
+    sts = make_client(node, make_user(node, "ann", {"Action": "sts:*"}), "sts")
+    unknown = policy({"Effect": "Allow", "Action": "s3:HeadBucket", "Resource": "*"})
+    calls = [
+        lambda: s3.put_bucket_policy(Bucket="first", Policy=policy(aged | {"Principal": "*"})),
+        lambda: iam.put_user_policy(UserName="ann", PolicyName="p", PolicyDocument=unknown),
+        lambda: iam.create_policy(PolicyName="p", PolicyDocument=unknown),
+        lambda: sts.assume_role(RoleArn=role, RoleSessionName="session", Policy=unknown),
+        lambda: iam.create_role(
+            RoleName="r", AssumeRolePolicyDocument=policy(trust | {"Condition": {"Null": {"aws:RequestedRegion": "false"}}})),
+    ]
+    for call in calls:
+        status, _, response = error_of(call)
+        assert status == 503 and "when all are upgraded: the policy has the " in response["Error"]["Message"]
+    # What follows in the configuration may rely on that policy, so it waits too.
+    wait_until(lambda: "s3:signatureAge" in node.log_path.read_text(), 60, node.log)
+    assert [each["Name"] for each in s3.list_buckets()["Buckets"]] == ["first"]
+    assert older.stop() == 0
+    older.environment = {}
+    older.start()
+    wait_until(lambda: node.status()["version"] >= 9 and older.is_ready(), 60, node.log)
+    wait_until(lambda: len(s3.list_buckets()["Buckets"]) == 2, 90, node.log)
+    for call in calls:
+        call()

@@ -283,6 +283,19 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
+def test_a_policy_with_an_unknown_action_has_a_warning(console, node):
+    def document(action):
+        return json.dumps({"Statement": {"Effect": "Allow", "Action": action, "Resource": "*"}})
+
+    console.sign_in(node, page="policies")
+    console.press("Create policy")
+    console.answer("Create", {"Name": "typo", "Document": document("s3:HeadBucket")})
+    console.sees("s3:HeadBucket matches no action of this service. Did you mean s3:ListBucket?")
+    console.fill(console.page, {"Document": document("s3:GetObjcet")})
+    console.press("Save")
+    console.sees("Did you mean s3:GetObject?")
+
+
 def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node, s3, bucket):
     s3.put_object(Bucket=bucket, Key="dana/hers")
     console.sign_in(node, page="policies")

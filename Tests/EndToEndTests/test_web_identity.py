@@ -125,3 +125,21 @@ def test_the_policies_of_a_role_see_whose_session_it_is(trusting_server, provide
     assert error_of(lambda: put("ann", "ben/k"))[1] == error_of(lambda: put("ben", "ben/k"))[1] == "AccessDenied"
     root.delete_object(Bucket="homes", Key="ann/k")
     root.delete_bucket(Bucket="homes")
+
+
+def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider, role):
+    iam, root = (client(trusting_server, service, *USERS["root"]) for service in ("iam", "s3"))
+    answer = assume(trusting_server, role, provider.token())
+    s3 = client(trusting_server, "s3", *(answer["Credentials"][name] for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")))
+
+    def deny(key, value):
+        statement = {"Effect": "Deny", "Action": "s3:*", "Resource": "*", "Condition": {"StringEquals": {key: value}}}
+        iam.put_role_policy(RoleName="gallery", PolicyName="p", PolicyDocument=json.dumps({"Statement": statement}))
+
+    status, _, response = error_of(lambda: deny(f"{provider.name}x:sub", SUBJECT))
+    assert status == 400 and f"no claim of a configured OpenID provider: {provider.name}" in response["Error"]["Message"]
+    deny("aws:FederatedProvider", answer["Provider"])
+    assert error_of(s3.list_buckets)[1] == "AccessDenied"
+    deny("aws:FederatedProvider", answer["Provider"] + "x")
+    assert s3.list_buckets()["Buckets"] == root.list_buckets()["Buckets"]
+    iam.delete_role_policy(RoleName="gallery", PolicyName="p")

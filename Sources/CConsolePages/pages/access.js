@@ -1,6 +1,6 @@
 // Users, their keys, groups and policies, by IAM's API.
 import {all, checkUnchanged, iam, iamList, record, session, text, unless} from "./api.js";
-import {policyEditor, rightsOf} from "./policies.js";
+import {policyEditor, policyWarnings, rightsOf} from "./policies.js";
 import {
   ask, button, card, code, copyable, dangerButton, field, fill, form, go, h, later, link, note, pagedTable, reload, row, show, table, tabs,
   tell, thenReload, time,
@@ -55,8 +55,15 @@ const keysOf = who => iamList("ListAccessKeys", "AccessKeyMetadata", who);
 function policiesCard(kind, who) {
   const attach = async () => ask("Attach a policy", field("Policy", "PolicyArn", {options: [["", "Choose"], ...await policyChoices()], required: true}), "Attach",
     values => iam(`Attach${kind}Policy`, {...who, ...values}));
-  const edit = async named => ask(named.PolicyName, policyEditor(decodeURIComponent(text(await iam(`Get${kind}Policy`, named), "PolicyDocument"))), "Save",
-    values => iam(`Put${kind}Policy`, {...named, ...values}));
+  async function edit(named) {
+    const stored = await iam(`Get${kind}Policy`, named);
+    ask(named.PolicyName, [policyWarnings(stored), policyEditor(decodeURIComponent(text(stored, "PolicyDocument")))], "Save",
+      values => iam(`Put${kind}Policy`, {...named, ...values}), {then(saved) {
+        reload();
+        const warnings = policyWarnings(saved);
+        if (warnings.length) show("Saved, with warnings", warnings);
+      }});
+  }
   return card("Policies", button("Attach", attach), later(async () => table(["Name.name", "[Actions]"], [
     ...(await attachedPolicies(kind, who)).map(({PolicyName, PolicyArn}) =>
       [link(PolicyName, "policy", {arn: PolicyArn}), row(button("Detach", thenReload(() => iam(`Detach${kind}Policy`, {...who, PolicyArn}))))]),
@@ -154,7 +161,9 @@ export const policies = () => [
 export async function policy({arn}) {
   const named = {PolicyArn: arn};
   const found = record(all(await iam("GetPolicy", named), "Policy")[0]);
-  const document = decodeURIComponent(text(await iam("GetPolicyVersion", {...named, VersionId: found.DefaultVersionId}), "Document"));
+  const stored = await iam("GetPolicyVersion", {...named, VersionId: found.DefaultVersionId});
+  const document = decodeURIComponent(text(stored, "Document"));
+  const warnings = h("div.stack", policyWarnings(stored));
   const oldVersions = async () => (await iamList("ListPolicyVersions", "Versions", named)).filter(version => version.IsDefaultVersion !== "true")
     .map(({VersionId}) => ({...named, VersionId})).sort((left, right) => left.VersionId.slice(1) - right.VersionId.slice(1));
   async function save(values) {
@@ -168,6 +177,7 @@ export async function policy({arn}) {
       return create();
     });
     found.DefaultVersionId = text(made, "VersionId");
+    fill(warnings, policyWarnings(made));
     tell("Policy saved.");
   }
   const remove = dangerButton("Delete policy", `Delete ${found.PolicyName}`, "All its versions are deleted.", async () => {
@@ -179,7 +189,7 @@ export async function policy({arn}) {
   const holders = async kind => (await iamList("ListEntitiesForPolicy", `Policy${kind}s`, {...named, EntityFilter: kind}))
     .map(item => item[`${kind}Name`]).map(name => [kind === "Role" ? name : link(name, kind.toLowerCase(), {name}), kind]);
   return [
-    head("Policies", `Policy ${found.PolicyName}`, !isReadyMade(arn) && remove), h("p", found.Description),
+    head("Policies", `Policy ${found.PolicyName}`, !isReadyMade(arn) && remove), h("p", found.Description), warnings,
     h("div.columns",
       h("div.card", isReadyMade(arn) ? code(JSON.stringify(JSON.parse(document), null, 2)) : form(policyEditor(document), "Save", save)),
       card("Attached to", null, later(async () => table(["Name.name", "Kind"], (await Promise.all(["User", "Group", "Role"].map(holders))).flat(), "Nobody.")))),

@@ -1,6 +1,6 @@
 // Writing a policy, and asking the node what policies allow.
-import {bucketNames, bucketPolicy, iamList, unless} from "./api.js";
-import {ask, button, field, fill, form, h, later, row, show, table} from "./ui.js";
+import {all, bucketNames, bucketPolicy, iamList, unless} from "./api.js";
+import {ask, button, field, fill, form, h, later, note, row, show, table} from "./ui.js";
 
 const grants = {
   "Read": ["s3:GetObject"],
@@ -14,6 +14,9 @@ const grants = {
 };
 const pretty = value => JSON.stringify(value, null, 2);
 const userChoices = async () => (await iamList("ListUsers", "Users").catch(unless(403)) ?? []).map(user => [user.Arn, user.UserName]);
+
+/** What the node finds doubtful in the policy of an answer of IAM, such as an action that does not exist. */
+export const policyWarnings = answer => [...all(answer, "Warnings")[0]?.children ?? []].map(member => note("warning", member.textContent));
 
 /** The field `PolicyDocument`, and a form that writes statements into it. With a `bucket` it is that bucket's policy. */
 export function policyEditor(stored, bucket) {

@@ -11,10 +11,12 @@ import Synchronization
 package final class AccessDecider<Engine: MetadataEngine>: Sendable {
     let engine: Engine
     package let credentials: S3CredentialStore
+    private let region: String
     private let documents = DocumentCache()
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
-    package init(engine: Engine, credentials: S3CredentialStore) {
+    package init(engine: Engine, credentials: S3CredentialStore, region: String) {
+        self.region = region
         self.engine = engine
         self.credentials = credentials
     }
@@ -29,7 +31,9 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         var own: BucketRight? { isRoot ? BucketRight(bucketOwner: request.identity.owner) : nil }
         if request.bucket.isEmpty || request.operation == .createBucket { return own }
         guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
-        guard let rules = bucket.documents.map({ documents[$0, engine.stateID] }) ?? BucketRules() else { return nil }
+        guard let rules = bucket.documents.map({ documents[$0, engine.stateID] }) ?? BucketRules(region: region) else {
+            return nil
+        }
         // The public access block of the owner's account is an access record, too.
         let isBlockable = rules.mayAdmitEveryone && request.identity.owner.canonicalID != bucket.owner.canonicalID
         let access = request.identity.recorded?.version ?? (isBlockable ? engine.accessRecords.version : nil)
@@ -100,7 +104,7 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
 
     /// What admitted the caller, with the block of the owner's account. Nil: others have taken its place in memory.
     func rulesAtHand(of right: BucketRight) -> BucketRules? {
-        (right.documents.map { documents[$0, engine.stateID] } ?? BucketRules()).map {
+        (right.documents.map { documents[$0, engine.stateID] } ?? BucketRules(region: region)).map {
             withAccountBlock($0, of: right.bucketOwner)
         }
     }
@@ -164,7 +168,9 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         if request.identity.isRoot { return BucketRight(bucketOwner: owner) }
         _ = try await request.answering { () async throws(MetadataError) in try await engine.awaitRead(.linearizable) }
         let name = request.bucket.isEmpty ? "*" : request.bucket
-        guard BucketRules().decide(try renewed(request), to: name, of: owner) == .admitted else { throw .accessDenied() }
+        guard BucketRules(region: region).decide(try renewed(request), to: name, of: owner) == .admitted else {
+            throw .accessDenied()
+        }
         return BucketRight(bucketOwner: owner)
     }
 
@@ -257,13 +263,13 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
     /// What the documents say that the bucket had in that state, without the block of the owner's account.
     /// - Throws: `.accessChanged` where it has others by now.
     func rules(of bucket: BucketInfo) async throws(MetadataError) -> BucketRules {
-        guard let position = bucket.documents else { return BucketRules() }
+        guard let position = bucket.documents else { return BucketRules(region: region) }
         // Before the documents are read: of a state that comes in between nothing is kept under this number that could be found again.
         let stateID = engine.stateID
         if let rules = documents[position, stateID] { return rules }
         let stored = try await engine.getBucketDocuments(
             BucketReference(name: bucket.name, documents: position), read: .eventual)
-        let rules = try BucketRules(stored, of: bucket)
+        let rules = try BucketRules(stored, of: bucket, region: region)
         documents[position, stateID] = rules
         return rules
     }

@@ -48,6 +48,11 @@ extension BucketPolicy {
         }
         // A user may have been made on another node a moment ago.
         do throws(MetadataError) { _ = try await engine.awaitRead(.linearizable) } catch { throw S3Error(error) }
+        if !engine.canStore(.widerPolicies), let feature = policy.newerThanVersion8 {
+            var refusal = S3Error(MetadataError.olderMembers)
+            refusal.message = IAMError.olderMembers(lack: feature).message
+            throw refusal
+        }
         let owners = accounts.owners
         for id in policy.canonicalUsers where accounts.owner(canonicalID: id) == nil {
             throw .malformedPolicy("Invalid principal in policy: there is no account \"CanonicalUser\":\"\(id)\"")

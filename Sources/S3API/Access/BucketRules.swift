@@ -2,7 +2,6 @@ import AccessPolicy
 import IAM
 import Metadata
 import NIOCore
-import NIOHTTP1
 
 /// What a bucket's documents say.
 struct BucketRules: Sendable {
@@ -15,10 +14,14 @@ struct BucketRules: Sendable {
     /// The number of the owner's account, which takes a hash; nil: it has not been worked out.
     private var ownerAccount: String?
 
-    init() {}
+    /// Of the service, and so of all its buckets.
+    private let region: String
+
+    init(region: String) { self.region = region }
 
     /// - Throws: `.corruption` for documents that no request can have stored.
-    init(_ documents: BucketDocuments, of bucket: BucketInfo) throws(MetadataError) {
+    init(_ documents: BucketDocuments, of bucket: BucketInfo, region: String) throws(MetadataError) {
+        self.region = region
         let policy = documents[.policy]
         if !policy.isEmpty {
             let policy = try BucketPolicy(stored: policy).compiled(for: bucket.name)
@@ -111,6 +114,7 @@ extension BucketRules {
         // A policy may ask for many tags, and the client chooses how long the header is.
         var headerTags: [ResourceTag]?
         let decision = policies.decide(asked) { key in
+            guard key.name.hasValue(for: action) else { return nil }
             switch key.name {
             case .existingObjectTag where isOnObject:
                 if object == nil { dependsOnObject = true }
@@ -123,7 +127,7 @@ extension BucketRules {
                 }
                 if object == nil { dependsOnObject = true }
                 return object?.newTags?.value(of: key)
-            default: return request.value(of: key)
+            default: return request.value(of: key, region: region)
             }
         }
         if dependsOnObject { return .dependsOnObject }
@@ -143,69 +147,5 @@ extension [ResourceTag] {
     fileprivate func value(of key: ContextKey) -> ContextValue? {
         if key.name == .requestObjectTagKeys { return isEmpty ? nil : .list(map(\.key)) }
         return first { $0.key == key.tag }.map { .text($0.value) }
-    }
-}
-
-extension S3Request {
-    /// Those that the object is to have; none if the header is not valid, which the operation finds out. A copy that keeps its source's
-    /// tags does not look at the header.
-    fileprivate var headerTags: [ResourceTag] {
-        let isIgnored = operation == .copyObject && headers.first(name: "x-amz-tagging-directive") != "REPLACE"
-        return isIgnored ? [] : (try? ObjectAttributes(headers).tags) ?? []
-    }
-
-    /// Nil: the request has none.
-    func value(of key: ContextKey) -> ContextValue? {
-        switch key.name {
-        case .principalTag, .tokenIssueTime, .multiFactorAuthPresent, .claim: identity.recorded?.caller.value(of: key)
-        case .currentTime, .epochTime: .time(secondsSince1970: Int(nowMilliseconds / 1000))
-        case .secureTransport: .flag(isSecure)
-        case .sourceIP: remoteAddress?.ipAddress.map { .text($0) }
-        case .userAgent, .referer, .ifMatch, .ifNoneMatch, .accessControlList, .grantFullControl, .grantRead, .grantReadACP,
-            .grantWrite, .grantWriteACP, .metadataDirective, .objectOwnership, .serverSideEncryption,
-            .serverSideEncryptionCustomerAlgorithm, .serverSideEncryptionKMSKeyID, .storageClass, .websiteRedirectLocation:
-            headers.first(name: key.name.headerName).map { .text($0) }
-        case .copySource where operation == .copyObject || operation == .uploadPartCopy:
-            headers.first(name: "x-amz-copy-source").flatMap { try? CopySource(header: $0) }
-                .map { .text("\($0.bucket)/\(String(decoding: $0.key, as: UTF8.self))") }
-        case .prefix where isListing: query.string("prefix").map { .text($0) }
-        case .delimiter where isListing: query.string("delimiter").map { .text($0) }
-        case .maxKeys where isListing: query.string("max-keys").map { .text($0) }
-        case .versionID: query.string("versionId").map { .text($0) }
-        case .signatureVersion: identity.isAnonymous ? nil : .text(identity.isVersion2 ? "AWS" : "AWS4-HMAC-SHA256")
-        case .authType: identity.isAnonymous ? nil : .text(authenticationType)
-        case .signatureAge: signatureAgeMilliseconds.map { .number($0) }
-        case .objectCreationOperation: operation.createsObject.map { .flag($0) }
-        default: nil
-        }
-    }
-
-    /// Other operations ignore a prefix in their query, so that a client could name any.
-    private var isListing: Bool {
-        [.listObjects, .listObjectsV2, .listObjectVersions, .listMultipartUploads, .listBuckets].contains(operation)
-    }
-
-    /// Of a presigned URL or a form. Version 2 does not say when it was signed, and counts as new, as on AWS.
-    private var signatureAgeMilliseconds: Int? {
-        let type = authenticationType
-        guard !identity.isAnonymous, type != "REST-HEADER" else { return nil }
-        if identity.isVersion2 { return 0 }
-        let date = type == "POST" ? headers.first(name: "x-amz-date") : query.string("X-Amz-Date")
-        return date.flatMap { S3Timestamp(basicISO8601: $0) }.map { max(0, Int(nowMilliseconds) - Int($0.seconds) * 1000) }
-    }
-
-    private var authenticationType: String {
-        if method == .POST, operation == .putObject { return "POST" }
-        return query.contains("X-Amz-Signature") || query.contains("Signature") ? "REST-QUERY-STRING" : "REST-HEADER"
-    }
-}
-
-extension ContextKey.Name {
-    /// Of those that are a header's value: the part of the key behind its service.
-    fileprivate var headerName: String {
-        switch self {
-        case .userAgent: "user-agent"
-        default: String(rawValue.drop { $0 != ":" }.dropFirst())
-        }
     }
 }

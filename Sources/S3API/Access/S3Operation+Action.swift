@@ -92,7 +92,7 @@ extension S3Request {
         {
             needed.append(.newObject(.getObject))
         }
-        if headers.contains(name: "x-amz-tagging") { needed.append(.newObject(.putObjectTagging)) }
+        if operation.describesObject, headers.contains(name: "x-amz-tagging") { needed.append(.newObject(.putObjectTagging)) }
         if operation.takesObjectACL, grantsToOthers { needed.append(.newObject(.putObjectAcl)) }
         return needed
     }
@@ -101,12 +101,16 @@ extension S3Request {
 extension S3Operation {
     /// Whether its headers may have an access control list for the object that it makes. A completed upload has that of its
     /// beginning.
-    fileprivate var takesObjectACL: Bool {
+    var takesObjectACL: Bool {
         switch self {
         case .putObject, .copyObject, .createMultipartUpload: true
         default: false
         }
     }
+
+    /// Whether its headers say which tags, storage class and access control list the object has at its key. A renaming is decided with
+    /// those of its source in their place.
+    var describesObject: Bool { takesObjectACL || self == .renameObject }
 
     /// It may depend on the object that it replaces or deletes, or that a transaction checks.
     fileprivate var comparesTag: Bool {

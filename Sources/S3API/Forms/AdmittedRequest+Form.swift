@@ -46,5 +46,6 @@ extension AdmittedRequest {
             nowMilliseconds: now,
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
             eventLoop: request.eventLoop, read: consistency.read, write: consistency.write)
+        self.request.tlsVersion = request.tlsVersion
     }
 }

@@ -61,6 +61,8 @@ extension IAMStore {
             seal: { secret, accessKeyID in seal(Array(secret.utf8), accessKeyID) },
             sessionToken: { session in Base64.encode(seal(session.encode(), SecretSealer.sessionContext)) })
         request.configuredAccount = { [accounts] in accounts.configuredAccount(accessKey: $0) }
+        request.canStoreWiderPolicies = engine.canStore(.widerPolicies)
+        request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
         request.webIdentity = webIdentity
         let outcome = try directory(records).perform(request)

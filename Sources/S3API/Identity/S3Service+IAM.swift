@@ -104,7 +104,7 @@ extension S3Service {
             operation: .notImplemented("IAM"), method: request.method, bucket: "", key: [], query: S3Query(),
             headers: request.headers, identity: identity, body: .none, requestID: "", nowMilliseconds: configuration.clock(),
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, eventLoop: request.eventLoop)
-        return { sent.value(of: $0) }
+        return { [region = configuration.region] in sent.globalValue(of: $0, region: region) }
     }
 }
 

@@ -20,7 +20,7 @@ extension S3Operations {
                 list.items.map { item in
                     let action = item.versionID == nil ? Action.deleteObject : .deleteObjectVersion
                     return rules.admits(
-                        request, .object(action), key: Array(item.key.utf8), in: bucket.name, of: bucket.owner)
+                        request.deleting(item), .object(action), key: Array(item.key.utf8), in: bucket.name, of: bucket.owner)
                 }
             }
         }
@@ -90,6 +90,8 @@ struct DeletionList: Sendable {
         var key: String
         var versionID: String?
         var conditions: WriteConditions
+        /// As it is written, for conditions of policies.
+        var etag: String?
 
         /// - Throws: the error of this key alone.
         func target(in bucket: BucketReference, owner: Owner, _ request: S3Request) throws(S3Error) -> DeleteObject {
@@ -121,7 +123,8 @@ struct DeletionList: Sendable {
                 throw .malformedXML
             }
             let versionID = element.value("VersionId").flatMap { $0.isEmpty ? nil : $0 }
-            items.append(Item(key: key, versionID: versionID, conditions: try Self.conditions(element)))
+            let etag = element.value("ETag").flatMap { $0.isEmpty ? nil : $0 }
+            items.append(Item(key: key, versionID: versionID, conditions: try Self.conditions(element), etag: etag))
         }
         guard !items.isEmpty else { throw .malformedXML }
     }

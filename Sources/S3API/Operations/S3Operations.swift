@@ -28,7 +28,7 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
         self.engine = engine
         self.region = region
         self.hashing = hashing
-        access = AccessDecider(engine: engine, credentials: credentials)
+        access = AccessDecider(engine: engine, credentials: credentials, region: region)
     }
 
     /// How a request is answered. The operations that most requests are need no task where they need not wait.

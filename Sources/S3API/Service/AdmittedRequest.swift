@@ -53,6 +53,7 @@ package struct AdmittedRequest: Sendable {
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
             eventLoop: request.eventLoop,
             read: consistency.read, write: consistency.write)
+        (self.request.tlsVersion, self.request.contentHash) = (request.tlsVersion, ContentHash(signature.payloadHash))
         self.request.moment = try self.request.checkedMoment(consistency.moment)
     }
 }

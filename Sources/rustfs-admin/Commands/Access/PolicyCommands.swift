@@ -32,6 +32,7 @@ struct CreatePolicy: AccessCommand {
         do throws(AdminFailure) { answer = try await iam.call("CreatePolicy", parameters) } catch {
             throw error.adding("`rustfs-admin policy update` gives it another document.", to: "EntityAlreadyExists")
         }
+        answer.showWarnings()
         show(
             answer,
             "Policy \(name) was created. `rustfs-admin policy attach \(name) --user USER\(options.accountArgument)` gives it to a user."
@@ -64,6 +65,7 @@ struct UpdatePolicy: AccessCommand {
             try await iam.call("DeletePolicyVersion", ["PolicyArn": arn, "VersionId": oldest["VersionId"].text])
             answer = try await iam.call("CreatePolicyVersion", parameters)
         }
+        answer.showWarnings()
         show(answer, "Policy \(name) has the new document.")
     }
 }
@@ -106,14 +108,18 @@ struct ShowPolicy: AccessCommand {
     private func inline(of identity: IAMIdentity, _ iam: AccessClient) async throws(AdminFailure) -> AccessValue {
         let parameters = identity.with(["PolicyName": name])
         do throws(AdminFailure) {
-            return try await iam.call("Get\(identity.kind.rawValue)Policy", parameters)["PolicyDocument"]
+            let answer = try await iam.call("Get\(identity.kind.rawValue)Policy", parameters)
+            answer.showWarnings()
+            return answer["PolicyDocument"]
         } catch { throw error.adding("Policies that are not inline are shown by their names alone.", to: "NoSuchEntity") }
     }
 
     private func managed(_ iam: AccessClient) async throws(AdminFailure) -> AccessValue {
         let policy = try await iam.policy(name)
         let version = ["PolicyArn": policy["Arn"].text, "VersionId": policy["DefaultVersionId"].text]
-        return try await iam.call("GetPolicyVersion", version)["PolicyVersion"]["Document"]
+        let answer = try await iam.call("GetPolicyVersion", version)
+        answer.showWarnings()
+        return answer["PolicyVersion"]["Document"]
     }
 }
 
@@ -130,6 +136,11 @@ extension AccessClient {
 
 extension AccessValue {
     fileprivate var isReadyMade: Bool { self["Arn"].text.hasPrefix("arn:aws:iam::aws:") }
+
+    /// What the node has to say about the policy of this answer, on standard error.
+    fileprivate func showWarnings() {
+        for warning in self["Warnings"].list { Console.warn("Warning: \(warning.cell)") }
+    }
 
     /// IAM answers documents in percent-encoding.
     var decodedDocument: String { text.removingPercentEncoding ?? text }
