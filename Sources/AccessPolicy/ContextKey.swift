@@ -65,7 +65,7 @@ package struct ContextKey: Hashable, Sendable {
         /// Whether a request that such a policy decides can answer it. A bucket's policy has no use for the keys of IAM and STS.
         func isAnswered(in kind: Policy.Kind) -> Bool {
             switch self {
-            case .requestTag, .resourceTag, .tagKeys, .passedToService, .permissionsBoundary, .policyARN, .taggedResource,
+            case .resourceTag, .passedToService, .permissionsBoundary, .policyARN, .taggedResource,
                 .externalID, .roleSessionName, .claim:
                 if case .bucket = kind { false } else { true }
             default: true

@@ -92,7 +92,10 @@ extension ContextKey.Name {
         case .objectLockMode, .objectLockRemainingRetentionDays, .objectLockRetainUntilDate:
             action.isPartOfUpload || action == .putObjectRetention
         case .locationConstraint, .objectOwnership: action.isPartOfNewBucket
-        case .requestTag, .resourceTag, .tagKeys, .taggedResource: action.service == .iam || action.service == .sts
+        case .tagKeys where action == .untagResource: true
+        case .requestTag, .tagKeys:
+            action.service == .iam || action.service == .sts || action.isPartOfNewBucket || action == .tagResource
+        case .resourceTag, .taggedResource: action.service == .iam || action.service == .sts
         case .permissionsBoundary, .policyARN: action.service == .iam
         case .passedToService: action == .passRole
         case .externalID, .roleSessionName: action.service == .sts
@@ -116,6 +119,6 @@ extension Action {
     fileprivate var isPartOfUpload: Bool { self == .putObject || self == .putObjectAcl || self == .putObjectTagging }
 
     fileprivate var isPartOfNewBucket: Bool {
-        self == .createBucket || self == .putBucketAcl || self == .putBucketOwnershipControls || self == .tagResource
+        self == .createBucket || self == .putBucketAcl || self == .putBucketOwnershipControls
     }
 }

@@ -44,6 +44,7 @@ extension Statement {
             return true
         // It was false for lasting keys, where it is absent now.
         case .multiFactorAuthPresent: return true
+        case .requestTag, .tagKeys: return kind != .identity && kind != .roleTrust
         case .existingObjectTag: return !Action.allCases.contains { $0.isOnExistingObject && actions.contains($0) }
         case .claim:
             // Only the token had claims, never the session, and an issuer needed a dot in its host.

@@ -77,6 +77,8 @@ extension S3Request {
             headers: headers, identity: caller.identity, body: .none, requestID: "", nowMilliseconds: caller.nowMilliseconds,
             isSecure: peer.isSecure, remoteAddress: peer.remoteAddress, eventLoop: peer.eventLoop, read: read)
         tlsVersion = peer.tlsVersion
+        // No call gives tags to a bucket, and none is decided a second time for them.
+        if operation == .createBucket { bucketTags = [] }
     }
 
     /// The same of a moment of the past.

@@ -84,6 +84,8 @@ package struct S3Request: Sendable {
     package var tlsVersion: TLSProtocolVersion?
     /// What its signature says of the body.
     var contentHash = ContentHash.unsigned
+    /// Those that it gives to its bucket, for conditions; nil: its document has not been read.
+    package var bucketTags: [ResourceTag]?
     package var remoteAddress: SocketAddress?
     /// The bucket was named by the host, not by the path.
     package var isVirtualHosted: Bool
@@ -155,7 +157,9 @@ package struct S3Query: Sendable, Equatable {
 
     /// These items instead of its own, for a decision on a part of the request. What policies ask of a presigned URL stays.
     func replacing(by items: [Item]) -> S3Query {
-        S3Query(items: items + self.items.filter { ["X-Amz-Signature", "X-Amz-Date", "Signature"].contains($0.name) })
+        S3Query(
+            items: items
+                + self.items.filter { ["X-Amz-Signature", "X-Amz-Date", "AWSAccessKeyId", "Signature"].contains($0.name) })
     }
 
     package func contains(_ name: String) -> Bool {

@@ -25,6 +25,7 @@ struct EvaluabilityTests {
             ("s3:GetObject", "s3:if-match", false), ("s3:DeleteObject", "s3:if-match", true),
             ("s3:DeleteObject", "s3:if-none-match", false), ("s3:GetObject", "s3:TlsVersion", true),
             ("s3:PutObject", "s3:LocationConstraint", false), ("s3:CreateBucket", "s3:LocationConstraint", true),
+            ("s3:CreateBucket", "aws:RequestTag/a", true), ("s3:PutBucketTagging", "aws:RequestTag/a", false),
             ("iam:*", "aws:RequestedRegion", true), ("s3:*", "aws:VpcSourceIp", true),
         ])
     func keys(action: String, key: String, isEvaluated: Bool) throws {

@@ -18,6 +18,8 @@ from support.server import USERS
 from test_process import start_with_tls
 from test_python_client import connect
 
+from rustfs_metadata import PermissionDenied  # isort: skip  (test_python_client has found it)
+
 
 def policy(*statements):
     return json.dumps({"Version": "2012-10-17", "Statement": statements})
@@ -270,3 +272,48 @@ def test_what_an_older_member_would_misread_waits_for_the_upgrade(own_cluster):
     wait_until(lambda: len(s3.list_buckets()["Buckets"]) == 2, 90, node.log)
     for call in calls:
         call()
+
+
+def test_a_policy_demands_tags_for_buckets(server, s3, bucket):
+    condition = {"StringEquals": {"aws:RequestTag/team": "red"}, "ForAllValues:StringEquals": {"aws:TagKeys": ["team", "cost"]}}
+    keys = make_user(server, f"tags-{bucket}", {"Action": "s3:*", "Condition": condition})
+    user, name = make_client(server, keys), f"{bucket}-tagged"
+
+    def create(**tags):
+        configuration = {"CreateBucketConfiguration": {"Tags": [{"Key": key, "Value": value} for key, value in tags.items()]}}
+        return user.create_bucket(Bucket=name, **(configuration if tags else {}))
+
+    for tags in {}, {"team": "blue"}, {"team": "red", "other": "x"}:
+        assert error_of(functools.partial(create, **tags))[1] == "AccessDenied"
+    with connect(server, keys=keys) as client, pytest.raises(PermissionDenied):
+        client.create_bucket(name)
+    assert error_of(lambda: s3.head_bucket(Bucket=name))[0] == 404
+    create(team="red")
+    account = {"x-amz-account-id": make_client(server, service="sts").get_caller_identity()["Account"]}
+    target = f"/v20180820/tags/arn%3Aaws%3As3%3A%3A%3A{name}"
+
+    def tag(value, **signer):
+        body = f"<TagResourceRequest><Tags><Tag><Key>team</Key><Value>{value}</Value></Tag></Tags></TagResourceRequest>"
+        return raw(server, "POST", target, account, body.encode(), **signer).status
+
+    assert [tag(value, access_key=keys[0], secret_key=keys[1]) for value in ("blue", "red")] == [403, 204]
+    s3.put_bucket_policy(Bucket=name, Policy=policy({
+        "Effect": "Deny", "Principal": "*", "Action": ["s3:TagResource", "s3:UntagResource"], "Resource": f"arn:aws:s3:::{name}",
+        "Condition": {"ForAnyValue:StringEquals": {"aws:TagKeys": "team"}}}))
+    assert tag("blue") == 403
+    assert [raw(server, "DELETE", f"{target}?tagKeys={key}", account).status for key in ("team", "cost")] == [403, 204]
+    assert s3.get_bucket_tagging(Bucket=name)["TagSet"] == [{"Key": "team", "Value": "red"}]
+    s3.delete_bucket(Bucket=name)
+
+
+def test_a_parameter_does_not_make_a_request_presigned(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k", Body=b"body")
+    allow_anybody(s3, bucket, {"StringEquals": {"s3:authType": "REST-QUERY-STRING"}})
+    assert raw(server, "GET", f"/{bucket}/k?Signature=x", user="bob").status == 403
+    for version in "s3", "s3v4":
+        bob = make_client(server, "bob", signature_version=version)
+        url = bob.generate_presigned_url("get_object", {"Bucket": bucket, "Key": "k"})
+        assert requests.get(url, timeout=30).status_code == 200
+        # The decision about a missing key is one about a listing, with another query.
+        url = bob.generate_presigned_url("get_object", {"Bucket": bucket, "Key": "missing"})
+        assert requests.get(url, timeout=30).status_code == 404

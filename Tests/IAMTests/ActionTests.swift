@@ -152,7 +152,7 @@ struct ActionTests {
                 PutUserPolicy UserName=a PolicyName=p PolicyDocument=$read
                 PutUserPolicy UserName=a PolicyName=p PolicyDocument=$write
                 PutUserPolicy UserName=a PolicyName=q PolicyDocument=$broken -> MalformedPolicyDocument
-                PutUserPolicy UserName=a PolicyName=q PolicyDocument=$unknown -> MalformedPolicyDocument
+                PutUserPolicy UserName=a PolicyName=q PolicyDocument=$unknown -> Warnings.count=1
                 PutUserPolicy UserName=a PolicyName=q PolicyDocument=$trust -> MalformedPolicyDocument
                 PutUserPolicy UserName=a PolicyName=q PolicyDocument=$large -> LimitExceeded
                 PutUserPolicy UserName=a PolicyName=q PolicyDocument=$half

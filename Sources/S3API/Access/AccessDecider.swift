@@ -53,7 +53,7 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         case .refused: return nil
         case .admitted: break
         // Whoever forgets to ask for the object's word must not admit everybody.
-        case .dependsOnObject where !request.operation.asksObject: return nil
+        case .dependsOnObject where !request.operation.asksObject && !request.takesBucketTags: return nil
         case .dependsOnObject: right.dependsOnObject = true
         }
         return right
@@ -168,10 +168,11 @@ package final class AccessDecider<Engine: MetadataEngine>: Sendable {
         if request.identity.isRoot { return BucketRight(bucketOwner: owner) }
         _ = try await request.answering { () async throws(MetadataError) in try await engine.awaitRead(.linearizable) }
         let name = request.bucket.isEmpty ? "*" : request.bucket
-        guard BucketRules(region: region).decide(try renewed(request), to: name, of: owner) == .admitted else {
-            throw .accessDenied()
-        }
-        return BucketRight(bucketOwner: owner)
+        let admission = BucketRules(region: region).decide(try renewed(request), to: name, of: owner)
+        guard admission == .admitted || admission == .dependsOnObject && request.takesBucketTags else { throw .accessDenied() }
+        var right = BucketRight(bucketOwner: owner)
+        right.dependsOnObject = admission == .dependsOnObject
+        return right
     }
 
     /// With the caller as the newest access records have them.

@@ -48,7 +48,8 @@ extension BucketRules {
 enum Admission: Sendable {
     case refused
     case admitted
-    /// The object that it names has the last word, and is not known yet.
+    /// The object that it names has the last word, and is not known yet. Or the tags for a bucket have, and its document is
+    /// not read yet.
     case dependsOnObject
 }
 
@@ -127,6 +128,11 @@ extension BucketRules {
                 }
                 if object == nil { dependsOnObject = true }
                 return object?.newTags?.value(of: key)
+            case .tagKeys where action == .untagResource: return request.removedTagKeys
+            case .requestTag, .tagKeys:
+                guard request.takesBucketTags else { return nil }
+                if request.bucketTags == nil { dependsOnObject = true }
+                return request.bucketTags?.bucketValue(of: key)
             default: return request.value(of: key, region: region)
             }
         }

@@ -72,7 +72,8 @@ extension S3Request {
 
     private var authenticationType: String {
         if method == .POST, operation == .putObject { return "POST" }
-        return query.contains("X-Amz-Signature") || query.contains("Signature") ? "REST-QUERY-STRING" : "REST-HEADER"
+        // Beside an `Authorization` header, parameters of another version or a lone `Signature` are ignored.
+        return query.signatureVersion == (identity.isVersion2 ? .version2 : .version4) ? "REST-QUERY-STRING" : "REST-HEADER"
     }
 }
 

@@ -92,7 +92,7 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
         // A form comes here as the PutObject that it stands for.
         case .postObject, .notImplemented: throw .notImplemented(operation: request.operation.name)
         }
-        return .later { () async throws(S3Error) in try await produce(request) }
+        return .later { () async throws(S3Error) in try await produce(try await self.decidedByBucketTags(request)) }
     }
 
     /// The response, for a caller that is in a task already.
