@@ -41,6 +41,8 @@ struct ConsoleSession: Codable, Sendable {
 /// What the pages know of their user and of the node.
 private struct SessionDocument: Encodable {
     var ticket: String
+    /// Shows at the next sign-in that this browser has had the key. It opens nothing. Nil: the session is one of STS.
+    var browser: String?
     var arn: String
     var mayView: Bool
     var mayAdminister: Bool
@@ -51,6 +53,8 @@ private struct SessionDocument: Encodable {
 extension ConsoleService {
     /// So long somebody may stay at an identity provider.
     private static var attemptSeconds: Int { 600 }
+    /// So long a browser is known after its last session.
+    private static var browserSeconds: Int { 90 * 86_400 }
 
     /// It is in a header and in no cookie: no other page can have it sent, and no other port of the host gets it.
     func session(of request: HTTPRequest) throws(AdminError) -> ConsoleSession {
@@ -85,7 +89,9 @@ extension ConsoleService {
     private func document(_ session: ConsoleSession, _ caller: S3Credential, _ request: HTTPRequest) -> HTTPResponse {
         HTTPResponse(
             json: SessionDocument(
-                ticket: tickets.seal(session, for: .session, until: session.ticketEnd(now)), arn: caller.arn,
+                ticket: tickets.seal(session, for: .session, until: session.ticketEnd(now)),
+                browser: session.token == nil ? tickets.seal(session, for: .browser, until: now + Self.browserSeconds) : nil,
+                arn: caller.arn,
                 mayView: s3.allows(.viewCluster, to: caller, in: request),
                 mayAdminister: s3.allows(.administerCluster, to: caller, in: request), endpoint: settings.s3URL(),
                 webhooks: settings.webhooks))
@@ -99,7 +105,19 @@ extension ConsoleService {
         let fields = try request.fields("access_key", "secret_key")
         let session = ConsoleSession(
             accessKey: try fields.text("access_key"), secretKey: try fields.text("secret_key"), now: now)
-        return try await begin(session, request)
+        let isKnown = await isKnownBrowser(request, accessKey: session.accessKey)
+        return try await signIns.attempt(session.accessKey, isKnownBrowser: isKnown, from: request.remoteAddress) {
+            () async throws(AdminError) in try await begin(session, request)
+        }
+    }
+
+    /// Whether it has signed in with this key, and with the secret that the key still has.
+    private func isKnownBrowser(_ request: HTTPRequest, accessKey: String) async -> Bool {
+        let ticket = request.headers.first(name: "x-console-browser") ?? ""
+        guard let earlier: ConsoleSession = tickets.open(ticket, for: .browser, now: now), earlier.accessKey == accessKey,
+            let credential = try? await s3.credential(accessKey: accessKey, token: nil, isNewest: false)
+        else { return false }
+        return earlier.isOf(credential)
     }
 
     private func begin(_ session: ConsoleSession, _ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {

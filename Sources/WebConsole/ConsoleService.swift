@@ -15,6 +15,7 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
     let settings: ConsoleSettings
     let s3: S3Service<Engine>
     let tickets: Tickets
+    let signIns: SignInGuard
     let logger: Logger
     private let admin: AdminService
     private let history: RequestHistory
@@ -27,6 +28,15 @@ package final class ConsoleService<Engine: MetadataEngine>: HTTPRequestHandler {
         (self.settings, self.s3, self.admin) = (settings, s3, admin)
         (self.history, self.trail, self.logger) = (history, trail, logger)
         tickets = Tickets(masterSecrets: s3.configuration.masterSecrets)
+        signIns = SignInGuard(logger: logger)
+    }
+
+    package var signInSamples: [MetricSample] {
+        signIns.counts.sorted { $0.key < $1.key }.map { outcome, count in
+            MetricSample(
+                name: "rustfs_metadata_console_sign_ins_total", help: "Sign-ins to the console by key, by their outcome.",
+                kind: .counter, labels: [("outcome", outcome)], value: Double(count))
+        }
     }
 
     /// In seconds since 1970.

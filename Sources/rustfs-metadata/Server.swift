@@ -310,6 +310,7 @@ extension Node {
         let console = ConsoleService(
             settings, s3: backend.s3Handler,
             admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
+        server.metrics.registerCollector { console.signInSamples }
         guard let own else { return (try listener(console, at: admin), nil) }
         return (try listener(service(at: admin), at: admin), try listener(console, at: own))
     }

@@ -488,3 +488,22 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     console.sees("The cluster has no leader")
     node.kill()
     console.sees("This node does not answer")
+
+
+def test_after_many_wrong_keys_only_a_known_browser_signs_in(console, own_server):
+    server = own_server.start()
+    console.sign_in(server)
+    console.press("Sign out")
+    proof = console.page.evaluate("localStorage.browser")
+
+    def sign_in_after_guesses(storage):
+        console.page.evaluate("storage => { localStorage.clear(); Object.assign(localStorage, storage); }", storage)
+        console.page.goto("about:blank")
+        for _ in range(5):
+            requests.post(f"{server.console_url}api/sign-in", json={"access_key": "rustfsadmin", "secret_key": "a guess"})
+        console.sign_in(server)
+
+    sign_in_after_guesses({})
+    console.sees("Too many sign-ins have failed. Try again in")
+    sign_in_after_guesses({"browser": proof})
+    console.press("Sign out")

@@ -4,7 +4,7 @@ import pytest
 import requests
 
 from support.clients import make_user
-from support.server import ROOT, USERS
+from support.server import ROOT, USERS, wait_for
 
 
 def sign_in(server, keys=USERS["root"]):
@@ -88,3 +88,25 @@ def test_public_keys_do_not_get_past_a_token(own_server):
 def test_it_can_be_switched_off(own_server):
     own_server.environment = {"RUSTFS_CONSOLE_ENABLED": "false"}
     assert own_server.start().console_url is None and requests.get(f"{own_server.admin_url}/console/").status_code == 404
+
+
+def test_guessing_is_throttled_and_locks_no_known_browser_out(own_server):
+    server = own_server.start()
+    access_key, secret_key = USERS["root"]
+    browsers = {name: sign_in(server, USERS[name]).json()["browser"] for name in ("root", "alice")}
+
+    def attempt(secret, browser=""):
+        return requests.post(
+            f"{server.console_url}api/sign-in", json={"access_key": access_key, "secret_key": secret},
+            headers={"X-Console-Browser": browser})
+
+    assert [attempt("a guess").status_code for _ in range(6)] == [403] * 5 + [429]
+    # The right secret gets the same answer, or guessing could go on.
+    reply = attempt(secret_key)
+    assert reply.json()["code"] == "TooManySignIns" and 1 <= int(reply.headers["Retry-After"]) <= 30
+    assert attempt(secret_key, browsers["alice"]).status_code == 429
+    assert attempt(secret_key, browsers["root"]).status_code == sign_in(server, USERS["alice"]).status_code == 200
+    assert requests.get(f"{server.console_url}api/session", headers={"X-Console-Session": browsers["root"]}).status_code == 401
+    for outcome, count in {"accepted": 4, "refused": 5, "throttled": 3}.items():
+        assert f'rustfs_metadata_console_sign_ins_total{{outcome="{outcome}"}} {count}\n' in server.admin("/metrics")[1]
+    wait_for(lambda: server.log_tail().count("Console sign-ins throttled") == 1)

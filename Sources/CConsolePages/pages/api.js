@@ -9,6 +9,8 @@ export function setSession(next) {
   session = next;
   if (next) localStorage.ticket = next.ticket;
   else delete localStorage.ticket;
+  // It outlasts signing out: failed sign-ins of strangers do not hold back a browser that has it.
+  if (next?.browser) localStorage.browser = next.browser;
   if (isOther) dispatchEvent(new Event("reload"));
 }
 
@@ -47,6 +49,7 @@ function send(method, path, {headers = {}, body, signal, progress} = {}) {
     const request = new XMLHttpRequest();
     const abort = () => request.abort();
     request.open(method, `api/${path}`);
+    if (path === "sign-in") headers = {...headers, "X-Console-Browser": localStorage.browser};
     for (const [name, value] of Object.entries({...headers, "X-Console-Session": localStorage.ticket})) {
       if (value) request.setRequestHeader(name, value);
     }
