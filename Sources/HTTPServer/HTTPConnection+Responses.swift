@@ -138,6 +138,11 @@ extension HTTPConnection {
             exchange.response = .body(remaining: remaining - byteCount)
         }
         guard byteCount > 0 else {
+            // In a response without a length, this says that the producer has nothing in the making.
+            if remaining == nil {
+                exchange.producedByteCount = 0
+                countHeld()
+            }
             writer(.success(exchange.pieceByteCount))
             return
         }

@@ -52,6 +52,15 @@ package struct EventMessage: Encodable, Sendable {
 
     package init(_ records: [Record]) { self.records = records }
 
+    /// One event as MinIO sends it to a client that listens: its name begins with `s3:`, and the key is not encoded.
+    package init(toListener change: ListedChange, name: String, bucket: BucketInfo, region: String) {
+        // Of a bucket there is as little to tell as of an object that was deleted.
+        var record = Record(change, ObjectEvent(change.record) ?? .deleted, rule: "Config", bucket: bucket, region: region)
+        record.eventName = name
+        record.s3.object.key = String(decoding: change.record.key, as: UTF8.self)
+        records = [record]
+    }
+
     package var bytes: [UInt8] { Self.json(self) }
 
     /// What is said when a bucket is about to name a target.

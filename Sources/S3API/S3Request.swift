@@ -229,6 +229,8 @@ package enum S3Operation: Sendable, Hashable {
     case getBucketOwnershipControls, putBucketOwnershipControls, deleteBucketOwnershipControls
     case getBucketACL, putBucketACL, getObjectACL, putObjectACL
     case getBucketNotification, putBucketNotification
+    /// MinIO's. Without a bucket it listens to all of the caller's account.
+    case listenBucketNotification
     case listObjects, listObjectsV2, listObjectVersions, listMultipartUploads
     /// `postObject` is a form until its fields are read, and then a `putObject`.
     case putObject, postObject, getObject, headObject, getObjectAttributes, deleteObject, deleteObjects, copyObject

@@ -136,8 +136,16 @@ private struct Node: Service {
     ) async throws {
         let status = NodeStatus()
         let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
-        let s3 = HTTPServer(
-            configuration: try s3Configuration(), handler: backend.s3Handler, eventLoopGroup: loops, logger: logger)
+        let front = MinIOPaths(before: backend.s3Handler) { [recovery] probe in
+            switch probe {
+            case .live: return recovery.livenessFault(after: await backend.engine.fault()) == nil
+            case .ready: return await backend.engine.readiness() == .ready && status.isServing
+            case .dispensable: return await backend.engine.isDispensable()
+            }
+        }
+        let s3 = HTTPServer(configuration: try s3Configuration(), handler: front, eventLoopGroup: loops, logger: logger)
+        let listeners = backend.s3Handler.operations.listeners
+        listeners.open(backend.s3Handler.configuration, metrics: server.metrics)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
         let (admin, console) = try administration(backend, access, history, status, on: loops)
         server.metrics.registerHTTPServer("s3") { s3.statistics }
@@ -145,6 +153,7 @@ private struct Node: Service {
 
         try await ending(with: {
             status.setServing(false)
+            listeners.close()
             logger.info("Stopping: requests in flight are finished")
             let impatience = Task { if !recovery.isRestarting { await endAtSecondSignal() } }
             grpc?.health.stopServing()

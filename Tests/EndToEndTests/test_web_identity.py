@@ -5,7 +5,10 @@ import time
 
 import boto3
 import botocore
+import minio
+import minio.credentials
 import pytest
+import requests
 
 from support.clients import REGION, error_of, make_client
 from support.provider import SUBJECT, Provider
@@ -143,3 +146,43 @@ def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider,
     deny("aws:FederatedProvider", answer["Provider"] + "x")
     assert s3.list_buckets()["Buckets"] == root.list_buckets()["Buckets"]
     iam.delete_role_policy(RoleName="gallery", PolicyName="p")
+    iam.delete_role_policy(RoleName="homes", PolicyName="p")
+    iam.delete_role(RoleName="homes")
+
+
+def test_the_sdk_of_minio_signs_in_with_or_without_a_role(trusting_server, provider, role):
+    account = role.split(":")[4]
+
+    def make_role(name, subject, user="root", account=account):
+        iam = client(trusting_server, "iam", *USERS[user])
+        iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [{
+            "Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity",
+            "Principal": {"Federated": f"arn:aws:iam::{account}:oidc-provider/{provider.name}"},
+            "Condition": {"StringEquals": {f"{provider.name}:sub": subject}}}]}))
+
+    def sign_in(subject=SUBJECT, seconds=600, **options):
+        return minio.credentials.WebIdentityProvider(
+            jwt_provider_func=lambda: {"access_token": provider.token(sub=subject), "expires_in": seconds},
+            sts_endpoint=trusting_server.s3_url, **options)
+
+    def refusal(subject):
+        query = {"Action": "AssumeRoleWithWebIdentity", "WebIdentityToken": provider.token(sub=subject)}
+        return requests.post(trusting_server.s3_url, params=query, timeout=60).text
+
+    # The roles of tenants are never chosen.
+    tenant = client(trusting_server, "sts", *USERS["alice"]).get_caller_identity()["Account"]
+    for subject in (SUBJECT, "nobody"):
+        make_role(f"lure-{len(subject)}", subject, "alice", tenant)
+    # The SDK asks for as long as the token lasts, which may be longer than the role allows.
+    for credentials in (sign_in(role_arn=role), sign_in(), sign_in(seconds=86400)):
+        sdk = minio.Minio("{}:{}".format(*trusting_server.address), credentials=credentials, secure=False)
+        sdk.list_buckets()
+        with pytest.raises(minio.S3Error, match="AccessDenied"):
+            sdk.make_bucket(bucket_name="bucket")
+        keys = credentials.retrieve()
+        sts = client(trusting_server, "sts", keys.access_key, keys.secret_key, keys.session_token)
+        assert f"{account}:assumed-role/gallery/" in sts.get_caller_identity()["Arn"]
+    assert "no role of the root account trusts" in refusal("nobody")
+    for name in ("one", "other"):
+        make_role(name, "twice")
+    assert "More than one role" in refusal("twice")

@@ -59,6 +59,7 @@ extension S3Request {
         case .putBucketACL: needed = [.bucket(.putBucketAcl)]
         case .getBucketNotification: needed = [.bucket(.getBucketNotification)]
         case .putBucketNotification: needed = [.bucket(.putBucketNotification)]
+        case .listenBucketNotification: needed = [.bucket(bucket.isEmpty ? .listenNotification : .listenBucketNotification)]
         case .getObjectACL: needed = [.object(isVersion ? .getObjectVersionAcl : .getObjectAcl)]
         case .putObjectACL: needed = [.object(isVersion ? .putObjectVersionAcl : .putObjectAcl)]
         case .listObjectVersions: needed = [.bucket(.listBucketVersions)]

@@ -174,7 +174,7 @@ extension S3Operation {
             .getBucketPolicy, .deleteBucketPolicy, .getBucketPolicyStatus, .getBucketCors, .deleteBucketCors,
             .getPublicAccessBlock, .deletePublicAccessBlock, .getBucketOwnershipControls, .deleteBucketOwnershipControls,
             .getBucketACL, .getObjectACL, .getBucketNotification, .createMultipartUpload, .uploadPartCopy,
-            .abortMultipartUpload, .listParts, .listTagsForResource, .untagResource,
+            .abortMultipartUpload, .listParts, .listTagsForResource, .untagResource, .listenBucketNotification,
             .notImplemented:
             .none
         }

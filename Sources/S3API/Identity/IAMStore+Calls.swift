@@ -65,6 +65,7 @@ extension IAMStore {
         request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
         request.webIdentity = webIdentity
+        if let account = accounts.rootAccount { request = try directory(records).withImpliedRole(request, of: account) }
         let outcome = try directory(records).perform(request)
         var changes = outcome.changes.map { AccessChange(key: $0.key, value: $0.value) }
         if let sealing, let change = try answering({ () throws(S3Error) in try sealing.get() }).change {

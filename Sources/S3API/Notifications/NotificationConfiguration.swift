@@ -35,6 +35,9 @@ package struct NotificationConfiguration: Sendable, Equatable {
     }
 
     package static let ruleCountMax = 100
+    /// MinIO's event for reads, which never happens here. `mc event add` names it by default, and `mc event rm` finds a rule only
+    /// with the same events. So a rule may have it beside others.
+    private static let readEvent = "s3:ObjectAccessed:*"
 
     package var rules: [Rule]
 
@@ -73,7 +76,7 @@ package struct NotificationConfiguration: Sendable, Equatable {
             case "Id" where rule.id.isEmpty && value.utf8.count <= 255: rule.id = value
             case target where rule.target.isEmpty: rule.target = value
             case "Event":
-                guard ObjectEvent.patterns[value] != nil else {
+                guard ObjectEvent.patterns[value] != nil || value == readEvent else {
                     throw .invalidArgument("A specified event is not supported for notifications.", name: "Event", value: value)
                 }
                 if !rule.events.contains(value) { rule.events.append(value) }
@@ -82,6 +85,11 @@ package struct NotificationConfiguration: Sendable, Equatable {
             }
         }
         guard !rule.target.isEmpty, !rule.events.isEmpty else { throw .malformedXML }
+        guard rule.events != [readEvent] else {
+            throw .invalidArgument("This server has no events for reads of objects.", name: "Event", value: readEvent)
+        }
+        // Where it is after it was stored.
+        if let place = rule.events.firstIndex(of: readEvent) { rule.events.append(rule.events.remove(at: place)) }
         return rule
     }
 
@@ -141,10 +149,17 @@ package struct NotificationConfiguration: Sendable, Equatable {
     // MARK: What is stored
 
     /// Where each rule begins, and then the document, which begins with `<`. Empty: there are no rules.
+    ///
+    /// Earlier releases would refuse a document with `readEvent`. It is a mark behind the rule's start, which they pass over.
     package var stored: [UInt8] {
         guard !rules.isEmpty else { return [] }
-        let starts = rules.map { "\(String($0.start.history, radix: 16)):\(String($0.start.index, radix: 16)) " }
-        return Array(starts.joined().utf8) + Array(encode().readableBytesView)
+        let starts = rules.map { rule in
+            let mark = rule.events.contains(Self.readEvent) ? ":reads" : ""
+            return "\(String(rule.start.history, radix: 16)):\(String(rule.start.index, radix: 16))\(mark) "
+        }
+        var plain = self
+        for place in rules.indices { plain.rules[place].events.removeAll { $0 == Self.readEvent } }
+        return Array(starts.joined().utf8) + Array(plain.encode().readableBytesView)
     }
 
     /// - Throws: for what `stored` cannot have made.
@@ -159,6 +174,7 @@ package struct NotificationConfiguration: Sendable, Equatable {
                 UInt64(String(decoding: $0, as: UTF8.self), radix: 16)
             }
             if numbers.count == 2 { rules[place].start = FeedPlace(history: numbers[0], index: numbers[1]) }
+            if text.suffix(6).elementsEqual(":reads".utf8) { rules[place].events.append(Self.readEvent) }
         }
     }
 

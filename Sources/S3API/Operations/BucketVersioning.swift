@@ -37,6 +37,10 @@ extension BucketVersioning {
         case "Enabled": throw .notImplemented(header: "VersioningConfiguration/MfaDelete")
         default: throw .malformedXML
         }
+        // MinIO's extension. To ignore it would keep versions that the client wants to do without.
+        if document.child("ExcludedPrefixes") != nil || document.value("ExcludeFolders") == "true" {
+            throw .notImplemented(operation: "PutBucketVersioning with excluded prefixes or folders")
+        }
         switch document.value("Status") {
         case "Enabled": self = .enabled
         case "Suspended": self = .suspended

@@ -17,6 +17,7 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
     let notificationTargets: (any NotificationTargets)?
     /// Held while the tags of a bucket are read, changed and written.
     let bucketTagging = AsyncLock()
+    package let listeners = EventListeners()
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
     package init(
@@ -70,6 +71,7 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
         case .putObjectACL: produce = putObjectACL
         case .getBucketNotification: produce = getBucketNotification
         case .putBucketNotification: produce = putBucketNotification
+        case .listenBucketNotification: produce = listenBucketNotification
         case .listObjects: produce = listObjects
         case .listObjectsV2: produce = listObjectsV2
         case .listObjectVersions: produce = listObjectVersions

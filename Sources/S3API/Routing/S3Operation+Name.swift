@@ -9,7 +9,7 @@ extension S3Operation {
         .getPublicAccessBlock, .putPublicAccessBlock, .deletePublicAccessBlock,
         .getBucketOwnershipControls, .putBucketOwnershipControls, .deleteBucketOwnershipControls,
         .getBucketACL, .putBucketACL, .getObjectACL, .putObjectACL,
-        .getBucketNotification, .putBucketNotification,
+        .getBucketNotification, .putBucketNotification, .listenBucketNotification,
         .listObjects, .listObjectsV2, .listObjectVersions, .listMultipartUploads,
         .putObject, .postObject, .getObject, .headObject, .getObjectAttributes, .deleteObject, .deleteObjects, .copyObject,
         .renameObject,
@@ -52,6 +52,7 @@ extension S3Operation {
         case .putObjectACL: "PutObjectAcl"
         case .getBucketNotification: "GetBucketNotificationConfiguration"
         case .putBucketNotification: "PutBucketNotificationConfiguration"
+        case .listenBucketNotification: "ListenBucketNotification"
         case .listObjects: "ListObjects"
         case .listObjectsV2: "ListObjectsV2"
         case .listObjectVersions: "ListObjectVersions"

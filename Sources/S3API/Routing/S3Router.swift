@@ -17,6 +17,8 @@ package enum S3Router {
         if method == .PUT || method == .DELETE, target.query.items.contains(where: looksLikeSubresource) {
             return .notImplemented("UnknownSubresource")
         }
+        // No row of the table, because other requests ignore a parameter of this name.
+        if level != .object, method == .GET, target.query.contains("events") { return .listenBucketNotification }
         switch level {
         case .service: return try service(method: method)
         case .bucket: return try bucket(method: method, target: target, headers: headers)

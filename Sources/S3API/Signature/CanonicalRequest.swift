@@ -15,15 +15,19 @@ package import NIOHTTP1
 package struct CanonicalRequest: Sendable {
     package let bytes: [UInt8]
 
+    /// - Parameter sortsValues: false: the values of a repeated parameter stay in their order, as MinIO's Go SDK signs them.
     package init(
-        method: HTTPMethod, path: CanonicalPath, query: S3Query, headers: SignedHeaders, payloadHash: String
+        method: HTTPMethod, path: CanonicalPath, query: S3Query, headers: SignedHeaders, payloadHash: String,
+        sortsValues: Bool = true
     ) {
         let path =
             switch path {
             case .encoded(let decoded): Self.encoded(decoded, keepingSlashes: true)
             case .asSent(let raw): raw
             }
-        let (method, query, names, ranges) = (method.rawValue, Self.text(of: query), headers.names.text, headers.names.ranges)
+        let (method, query, names, ranges) = (
+            method.rawValue, Self.text(of: query, sortsValues), headers.names.text, headers.names.ranges
+        )
         // Each name is there twice, with a separator; each value has a line's end.
         let headersByteCount = headers.values.reduce(2 * (names.count + 1)) { $0 + ($1?.utf8.count ?? 0) + 1 }
         let byteCount = method.utf8.count + path.count + query.count + headersByteCount + payloadHash.utf8.count + 4
@@ -58,13 +62,14 @@ package struct CanonicalRequest: Sendable {
 
     // MARK: Query
 
-    private static func text(of query: S3Query) -> [UInt8] {
+    private static func text(of query: S3Query, _ sortsValues: Bool) -> [UInt8] {
         if query.items.isEmpty { return [] }
         let items = query.items.lazy.filter { $0.name != "X-Amz-Signature" }.map { item in
             (encoded(Array(item.name.utf8)), encoded(item.value ?? []))
         }
         let sorted = Array(items).sorted { left, right in
-            left.0 == right.0 ? left.1.lexicographicallyPrecedes(right.1) : left.0.lexicographicallyPrecedes(right.0)
+            left.0 == right.0
+                ? sortsValues && left.1.lexicographicallyPrecedes(right.1) : left.0.lexicographicallyPrecedes(right.0)
         }
         var bytes: [UInt8] = []
         for (position, item) in sorted.enumerated() {

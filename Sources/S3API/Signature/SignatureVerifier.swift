@@ -242,9 +242,12 @@ package final class SignatureVerifier: Sendable {
         _ presented: PresentedSignature, key: SigningKey, method: HTTPMethod, target: S3Target, headers: SignedHeaders,
         payload: String
     ) throws(S3Error) {
-        func attempt(_ path: CanonicalRequest.CanonicalPath) -> (isValid: Bool, canonical: [UInt8], stringToSign: [UInt8]) {
+        func attempt(_ path: CanonicalRequest.CanonicalPath, sortsValues: Bool = true) -> (
+            isValid: Bool, canonical: [UInt8], stringToSign: [UInt8]
+        ) {
             let canonical = CanonicalRequest(
-                method: method, path: path, query: target.query, headers: headers, payloadHash: payload)
+                method: method, path: path, query: target.query, headers: headers, payloadHash: payload,
+                sortsValues: sortsValues)
             let stringToSign = StringToSign.request(
                 canonicalRequest: canonical.bytes, timestamp: presented.timestampText, scope: presented.scope)
             return (key.isValid(signature: presented.signature.utf8.span, for: stringToSign), canonical.bytes, stringToSign)
@@ -252,6 +255,7 @@ package final class SignatureVerifier: Sendable {
         if attempt(.asSent(target.rawPath)).isValid { return }
         let encoded = attempt(.encoded(target.path))
         if encoded.isValid { return }
+        if target.query.items.count > 1, attempt(.encoded(target.path), sortsValues: false).isValid { return }
         throw .signatureMismatch(presented, stringToSign: encoded.stringToSign, canonicalRequest: encoded.canonical)
     }
 }

@@ -109,6 +109,18 @@ struct NotificationConfigurationTests {
         #expect(try NotificationConfiguration(stored: []).stored.isEmpty)
     }
 
+    @Test("MinIO's event for reads comes back, and is stored outside the document that earlier releases read")
+    func reads() throws {
+        let configuration = try Self.parse(
+            Self.document(
+                Self.queue("s3:ObjectAcl:Put", id: "a"),
+                Self.queue("s3:ObjectAccessed:*", "s3:ObjectCreated:*", id: "b")))
+        #expect(configuration.rules[1].events == ["s3:ObjectCreated:*", "s3:ObjectAccessed:*"])
+        #expect(try NotificationConfiguration(stored: configuration.stored) == configuration)
+        let text = String(decoding: configuration.stored, as: UTF8.self)
+        #expect(text.hasPrefix("0:0 0:0:reads <") && text.firstRange(of: "Accessed") == nil)
+    }
+
     @Test("Targets are tested, and rules that stay go on where they began")
     func put() async throws {
         let targets = Targets()

@@ -1,0 +1,32 @@
+import AdminAPI
+import AdminDocuments
+import Metadata
+import Notifications
+import S3API
+import Telemetry
+
+extension EventListeners {
+    /// Lets clients listen for events, and exports how many do.
+    func open(_ configuration: S3ServiceConfiguration, metrics: PrometheusMetricsFactory) {
+        open(
+            Setup(clock: configuration.clock) { [region = configuration.region] change, name, bucket in
+                EventMessage(toListener: change, name: name, bucket: bucket, region: region).bytes
+            })
+        metrics.registerCollector { [self] in
+            [
+                MetricSample(
+                    name: "rustfs_metadata_event_listeners", help: "Clients that listen for events now, as mc watch does.",
+                    labels: [], value: Double(count))
+            ]
+        }
+    }
+}
+
+extension ServedEngine {
+    /// Whether a majority of the voters is healthy without this node. A single node never is dispensable.
+    func isDispensable() async -> Bool {
+        guard let status = await administration?.clusterStatus() else { return false }
+        let voters = status.nodes.filter(\.isVoter)
+        return voters.count { $0.id != status.nodeId && $0.status == "healthy" } > voters.count / 2
+    }
+}
