@@ -1,3 +1,6 @@
+package import NIOHTTP1
+import S3API
+
 /// Why something was not read or copied.
 package struct MigrationError: Error, CustomStringConvertible {
     package enum Kind: Sendable, Equatable {
@@ -9,37 +12,50 @@ package struct MigrationError: Error, CustomStringConvertible {
         case unusable
     }
 
+    /// Not all of them come with the status 429 or 503: IAM sends `Throttling` with 400.
+    private static let throttlingCodes: Set = [
+        "SlowDown", "Throttling", "ThrottlingException", "ThrottledException", "RequestThrottled", "RequestThrottledException",
+        "TooManyRequests", "TooManyRequestsException", "RequestLimitExceeded", "BandwidthLimitExceeded",
+    ]
+    private static let transientCodes: Set = ["RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete"]
+
     package let kind: Kind
     package let description: String
+    /// How long the server wants to be left alone.
+    package private(set) var retryAfter: Duration?
+    /// It was tried again for as long as is allowed, so callers further up do not begin anew.
+    var isGivenUp = false
 
     init(_ description: String, kind: Kind = .unusable) { (self.kind, self.description) = (kind, description) }
 
+    /// Reads an error of S3 or IAM. The body may be anything, such as the page of a proxy.
+    package init(server: String, status: UInt, headers: HTTPHeaders, body: [UInt8]) {
+        let root = try? XMLReader.read(body)
+        let error = root?.child("Error") ?? root
+        let code = String((error?.value("Code") ?? "").prefix(64))
+        let message = error?.value("Message").map { ": \($0.prefix(400))" } ?? ""
+        self.init("\(server) answers \(status) \(code)\(message)", kind: .answered(status: status, code: code))
+        retryAfter = Self.retryAfter(in: headers)
+    }
+
+    /// Seconds or a date (RFC 9110, section 10.2.3). A date is compared with the server's own clock, since ours may differ.
+    private static func retryAfter(in headers: HTTPHeaders) -> Duration? {
+        guard let text = headers.first(name: "retry-after") else { return nil }
+        if let seconds = UInt32(text) { return .seconds(seconds) }
+        guard let then = HTTPDate.milliseconds(text), let now = headers.first(name: "date").flatMap(HTTPDate.milliseconds),
+            now <= then
+        else { return nil }
+        return .milliseconds(then - now)
+    }
+
     package var status: UInt { if case .answered(let status, _) = kind { status } else { 0 } }
     var code: String { if case .answered(_, let code) = kind { code } else { "" } }
+
+    /// The server asks for fewer requests. The answer to a HEAD has no code, so the status alone must count too.
+    package var isThrottled: Bool { status == 429 || status == 503 || Self.throttlingCodes.contains(code) }
+
     /// Another attempt may succeed.
-    package var isTransient: Bool { kind == .unreachable || [408, 429, 500, 502, 503, 504].contains(status) }
-}
-
-/// Tries again after a transient error, for about three seconds: a cluster has a new leader by then.
-func retrying<Value>(_ body: () async throws -> Value) async throws -> Value {
-    for milliseconds in [50, 500, 2500] {
-        do { return try await body() } catch let error as MigrationError where error.isTransient {
-            try await Task.sleep(for: .milliseconds(milliseconds))
-        }
-    }
-    return try await body()
-}
-
-/// Works on what `next` gives, on at most `width` items at a time. The first error ends it.
-func inParallel<Item: Sendable>(
-    _ width: Int, next: () async throws -> Item?, work: @escaping @Sendable (Item) async throws -> Void
-) async throws {
-    try await withThrowingTaskGroup(of: Void.self) { group in
-        var count = 0
-        while let item = try await next() {
-            if count == width { try await group.next() } else { count += 1 }
-            group.addTask { try await work(item) }
-        }
-        try await group.waitForAll()
+    package var isTransient: Bool {
+        kind == .unreachable || isThrottled || [408, 500, 502, 504].contains(status) || Self.transientCodes.contains(code)
     }
 }

@@ -1,6 +1,10 @@
 """Clients use a bucket while its objects are still at another server."""
 
+import base64
 import concurrent.futures
+import hashlib
+import re
+import threading
 import types
 
 import pytest
@@ -103,6 +107,53 @@ def test_listings_have_both_sides_and_nothing_that_was_deleted(switch):
     assert names(s3, "lists", Prefix="c/", StartAfter="b") == ["c/2", "c/3"]
     assert [each["Size"] for each in s3.list_objects_v2(Bucket="lists", MaxKeys=2)["Contents"]] == [5, 3]
     assert error_of(lambda: s3.delete_bucket(Bucket="lists"))[0] == 501
+
+
+def test_any_delimiter_works_although_the_source_knows_only_the_slash(source, switch):
+    theirs = [f"a-{n}" for n in range(7)] + ["b/c-1", "b0", "c--3", "c-1/2", "d-1", "e-", "fé1", "fé2"]
+    s3 = switch("delimiters", [(key, b"old") for key in theirs])
+    s3.put_object(Bucket="delimiters", Key="b-1", Body=b"new")
+    s3.delete_object(Bucket="delimiters", Key="d-1")
+    source.fault = lambda method, target, *_: re.search("delimiter=(?!%2F(&|$))", target) and (501, b"")
+    for prefix, delimiter, count in [("", "-", 1), ("", "-", 1000), ("", "--", 2), ("", "é", 5), ("c-", "-", 1), ("", "-1/", 3)]:
+        rests = [key.removeprefix(prefix) for key in {*theirs, "b-1"} - {"d-1"} if key.startswith(prefix)]
+        expected = sorted({prefix + "".join(rest.partition(delimiter)[:2]) for rest in rests})
+        assert names(s3, "delimiters", Prefix=prefix, Delimiter=delimiter, MaxKeys=count) == expected
+
+
+def test_a_throttled_read_is_repeated_and_a_copy_keeps_its_checksum(source, switch, own_server):
+    s3 = switch("summed", [("plain", b"old"), ("parts", PARTS)])
+    checksum = base64.b64encode(hashlib.sha256(b"old").digest()).decode()
+    source.s3.put_object(Bucket="summed", Key="k", Body=b"old", ChecksumAlgorithm="SHA256", ChecksumSHA256=checksum)
+    refusals = [(503, b"<Error><Code>SlowDown</Code></Error>")] * 2
+    source.fault = lambda *_: refusals and refusals.pop()
+    assert read(s3, "summed", "k") == b"old"
+    migrate(source, own_server, "summed")
+    assert s3.head_object(Bucket="summed", Key="k", ChecksumMode="ENABLED")["ChecksumSHA256"] == checksum
+    for key in ("plain", "parts"):
+        assert "ChecksumCRC64NVME" in s3.head_object(Bucket="summed", Key=key, ChecksumMode="ENABLED")
+
+
+def test_copies_that_hang_do_not_keep_out_a_quick_one(source, switch, own_server):
+    s3, slots = switch("slots", [("quick", b"old")]), 256
+    hanging, release = set(), threading.Event()
+
+    def hang(method, target, *_):
+        if target.startswith("/slots/slow-"):
+            hanging.add(target)
+            release.wait(120)
+
+    source.fault = hang
+    with concurrent.futures.ThreadPoolExecutor(slots) as pool:
+        try:
+            for number in range(slots):
+                pool.submit(raw, own_server, "GET", f"/slots/slow-{number}?versionId=null")
+            wait_for(lambda: len(hanging) == slots, 120)
+            # Less than the minute after which the node gives up a silent request.
+            wait_for(lambda: raw(own_server, "PUT", "/slots/quick", {"If-None-Match": "*"}).status == 412, 30)
+        finally:
+            release.set()
+    assert read(s3, "slots", "quick") == b"old"
 
 
 @pytest.mark.parametrize("versioned", [False, True])

@@ -8,6 +8,8 @@ package final class BucketCopy: Sendable {
     package struct Options: Sendable {
         package var parallelCount = 8
         package var copiesObjects = true
+        /// Keys that are copied by name, because the source may leave them out of its listings. Nil: nobody has looked for such keys.
+        package var unlisted: UnlistedKeys?
         /// Where a key is another one here, the source's newest version is put over it.
         package var overwrites = false
         /// What is here already is compared by its bytes, not by its ETag.
@@ -22,7 +24,9 @@ package final class BucketCopy: Sendable {
     let source: S3Client
     let target: S3Client
     let log: MigrationLog
-    private let options: Options
+    let options: Options
+    /// How many keys each bucket has by the source's own statistics, as far as it tells.
+    let keyCounts = Mutex<[String: Int]>([:])
     private let outageCount = Atomic(0)
 
     package init(from source: S3Client, to target: S3Client, options: Options, log: MigrationLog) {
@@ -32,8 +36,10 @@ package final class BucketCopy: Sendable {
     /// - Parameter names: empty: all.
     /// - Throws: `MigrationError` if a server is gone or does not list buckets. All else is in the report.
     package func run(buckets names: [String]) async throws {
-        let existing = try await Self.buckets(of: target)
-        for bucket in names.isEmpty ? try await Self.buckets(of: source) : names {
+        let existing = try await target.buckets()
+        let buckets = names.isEmpty ? try await source.buckets() : names
+        if options.copiesObjects { await lookForUnlistedKeys(in: buckets) }
+        for bucket in buckets {
             do {
                 try await copy(bucket, existing: existing)
                 log.count { $0.buckets += 1 }
@@ -41,13 +47,9 @@ package final class BucketCopy: Sendable {
         }
     }
 
-    private static func buckets(of client: S3Client) async throws -> [String] {
-        let list = try await client.document("ListAllMyBucketsResult", .init())
-        return list.child("Buckets")?.children.compactMap { $0.value("Name") } ?? []
-    }
-
     private func copy(_ bucket: String, existing: [String]) async throws {
-        guard !existing.contains(where: { $0.hasPrefix(KeyNote.bucketPrefix(for: bucket)) }) else {
+        let notes = KeyNote.bucketPrefix(for: bucket)
+        guard !existing.contains(where: { $0.hasPrefix(notes) }) else {
             throw MigrationError(
                 "it was read through, and this node does not do so: a copy would bring back what clients deleted")
         }
@@ -57,15 +59,17 @@ package final class BucketCopy: Sendable {
         await copySettings(of: bucket, isInUse: isReadThrough && !isNew)
         guard options.copiesObjects else { return }
         var theirs = SourceListing(source, bucket: bucket, withVersions: isVersioned)
+        theirs.awaited = options.unlisted?[bucket] ?? []
         if isReadThrough {
             if options.overwrites || options.comparesBytes {
                 throw MigrationError("it is read through and clients change it: nothing can be compared or overwritten")
             }
-            return try await inParallel(options.parallelCount) {
+            try await inParallel(options.parallelCount) {
                 try await theirs.nextHistory()?.first?.key
             } work: { [self] key in
                 try await attempt(key, in: bucket) { try await settle(key, in: bucket) }
             }
+            return try await takeUnlisted(after: theirs, in: bucket) { [self] in try await settle($0, in: bucket) }
         }
         var ours = SourceListing(target, bucket: bucket, withVersions: true)
         var surplusCount = 0
@@ -73,7 +77,7 @@ package final class BucketCopy: Sendable {
             let history = try await theirs.nextHistory()
             while let key = try await ours.nextKey(), history.map({ key < $0[0].key }) ?? true {
                 _ = try await ours.nextHistory()
-                surplusCount += 1
+                if options.unlisted?[bucket].contains(key) != true { surplusCount += 1 }
             }
             guard let history else { return nil }
             return (history, try await ours.nextKey() == history[0].key ? try await ours.nextHistory() ?? [] : [])
@@ -86,10 +90,15 @@ package final class BucketCopy: Sendable {
                 try await copy(history, over: isVersioned ? present : present.suffix(1), in: bucket)
             }
         }
+        try await takeUnlisted(after: theirs, in: bucket) { [self] key in
+            let history = try await self.history(ofUnlisted: key, in: bucket, isVersioned: isVersioned)
+            let present = try await target.history(of: key, in: bucket)
+            try await copy(history, over: history[0].id == nil ? present.suffix(1) : present, in: bucket)
+        }
         if surplusCount > 0 { log.remark(bucket, "keys that are only here, and stay: \(surplusCount)") }
     }
 
-    private func attempt(_ key: ObjectKey, in bucket: String, _ body: () async throws -> Void) async throws {
+    func attempt(_ key: ObjectKey, in bucket: String, _ body: () async throws -> Void) async throws {
         do {
             try await retrying(body)
             outageCount.store(0, ordering: .relaxed)

@@ -26,7 +26,8 @@ actor EndpointTarget: CopyTarget {
 
     func put(_ object: SourceObject, _ bytes: SourceBytes) async throws {
         var headers = condition.merging(object.headers as [String: String?]) { $1 }
-        headers["content-md5"] = bytes.expected.map { Base64.encode($0.digest) }
+        headers["content-md5"] = bytes.checks.md5.map { Base64.encode($0.digest) }
+        if let checksum = bytes.checks.checksum { headers[checksum.algorithm.headerName] = Base64.encode(checksum.digest) }
         try await send(bytes, .init(method: .PUT, bucket: bucket, key: key, headers: headers))
         newest = await bytes.md5.quoted
     }

@@ -1,5 +1,6 @@
 import Metadata
 import NIOCore
+import S3API
 
 /// Adds one version to a key, together with the note that says so.
 struct EngineTarget<Engine: MetadataEngine>: CopyTarget {
@@ -15,11 +16,15 @@ struct EngineTarget<Engine: MetadataEngine>: CopyTarget {
     func commit(_ change: MetadataChange?) async throws { try await bucket.commit(change, moving: key, from: old, to: new) }
 
     func put(_ object: SourceObject, _ bytes: SourceBytes) async throws {
-        let (attributes, body) = (try object.attributes(), try await store(bytes))
+        // The source's checksum if all members can read it, and else the one that every upload gets.
+        let kept = bytes.checks.checksum.flatMap {
+            $0.algorithm.needsMoreChecksums && !engine.canStore(.moreChecksums) ? nil : $0
+        }
+        let attributes = try object.attributes()
+        let (body, crc64) = try await store(bytes)
         let put = PutObject(
-            bucket: bucket.reference, key: key, body: body, etag: await bytes.md5, attributes: attributes,
-            owner: bucket.info.owner,
-            conditions: conditions)
+            bucket: bucket.reference, key: key, body: body, etag: await bytes.md5, checksum: kept ?? crc64,
+            attributes: attributes, owner: bucket.info.owner, conditions: conditions)
         do { try await commit(.putObject(put)) } catch let error as MetadataError where !error.isOutcomeUnknown {
             if case .stored(let stored) = body { await engine.discardBody(stored) }
             throw error
@@ -34,8 +39,10 @@ struct EngineTarget<Engine: MetadataEngine>: CopyTarget {
     }
 
     func putPart(_ number: UInt16, _ bytes: SourceBytes, of upload: MultipartUploadReference) async throws {
-        let body = try await store(bytes)
-        try await engine.putPart(PutPart(upload: upload, number: number, body: body, etag: await bytes.md5, checksum: nil))
+        let (body, checksum) = try await store(bytes)
+        let crc64 = engine.canStore(.moreChecksums) ? checksum?.digest.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } : nil
+        try await engine.putPart(
+            PutPart(upload: upload, number: number, body: body, etag: await bytes.md5, checksum: nil, crc64: crc64))
     }
 
     func complete(_ upload: MultipartUploadReference, _ parts: [ETag]) async throws {
@@ -45,16 +52,21 @@ struct EngineTarget<Engine: MetadataEngine>: CopyTarget {
 
     func abort(_ upload: MultipartUploadReference) async { try? await engine.abortMultipartUpload(upload) }
 
-    private func store(_ bytes: SourceBytes) async throws -> ObjectBody {
+    private func store(_ bytes: SourceBytes) async throws -> (body: ObjectBody, crc64: ObjectChecksum?) {
+        var summer = ContentHasher(md5: false, checksum: .crc64nvme)
         if bytes.byteCount <= ObjectBody.inlineByteCountMax {
             var all = ByteBuffer()
             while let piece = try await bytes.next() { all.writeImmutableBuffer(piece) }
-            return .inline(all)
+            summer.update(all)
+            return (.inline(all), summer.objectChecksum)
         }
         let writer = try await engine.makeBodyWriter()
         do {
-            while let piece = try await bytes.next() { try await writer.write(piece) }
-            return .stored(try await writer.finish())
+            while let piece = try await bytes.next() {
+                summer.update(piece)
+                try await writer.write(piece)
+            }
+            return (.stored(try await writer.finish()), summer.objectChecksum)
         } catch {
             await writer.abort()
             throw error

@@ -62,34 +62,24 @@ extension ReadThroughBucket {
         return try await !list(ListObjects(bucket: reference, prefix: folder, maxKeys: 1)).objects.isEmpty
     }
 
+    /// The next keys and folders of the source: at least one, unless there are no more.
     private func listSource(_ request: ListObjects) async throws -> ListObjectsPage {
-        var query: [String: String?] = ["max-keys": "\(request.maxKeys)"]
-        if !request.prefix.isEmpty { query["prefix"] = request.prefix.text }
-        if !request.delimiter.isEmpty { query["delimiter"] = request.delimiter.text }
         let empty = ListObjectsPage(objects: [], commonPrefixes: [], nextStartAfter: nil)
-        // MinIO refuses a start outside the prefix.
-        if !request.startAfter.isEmpty, request.startAfter.starts(with: request.prefix) {
-            query["start-after"] = request.startAfter.text
-        } else if request.prefix.lexicographicallyPrecedes(request.startAfter) {
-            return empty
-        }
-        // Servers differ in whether they list the folder again that the start is in.
-        func isWanted(_ name: [UInt8]) -> Bool {
-            request.startAfter.lexicographicallyPrecedes(name) && name.starts(with: request.prefix)
-        }
+        let folding = SourceFolding(prefix: request.prefix, delimiter: request.delimiter, startAfter: request.startAfter)
+        guard var query = folding.query else { return empty }
+        query["max-keys"] = "\(request.maxKeys)"
         var listing = SourceListing(source, bucket: info.name, withVersions: false, query: query)
-        while let page = try await listing.nextPage() {
-            let objects = page.versions.filter { isWanted($0.key.bytes) }.map {
-                ListedObject(
-                    key: $0.key, etag: $0.etag, size: $0.size, lastModifiedMilliseconds: $0.modifiedMilliseconds,
-                    storageClass: nil,
-                    owner: info.owner, checksumAlgorithm: nil, checksumKind: nil)
-            }
-            let folders = request.delimiter.isEmpty ? [] : page.prefixes.filter(isWanted)
+        while let listed = try await listing.nextPage() {
+            let (objects, folders) = folding.fold(listed)
             if let last = (objects.map(\.key.bytes) + folders).max(by: { $0.lexicographicallyPrecedes($1) }) {
-                return ListObjectsPage(objects: objects, commonPrefixes: folders, nextStartAfter: page.next == nil ? nil : last)
+                let entries = objects.map {
+                    ListedObject(
+                        key: $0.key, etag: $0.etag, size: $0.size, lastModifiedMilliseconds: $0.modifiedMilliseconds,
+                        storageClass: nil, owner: info.owner, checksumAlgorithm: nil, checksumKind: nil)
+                }
+                return ListObjectsPage(
+                    objects: entries, commonPrefixes: folders, nextStartAfter: listed.next == nil ? nil : last)
             }
-            try Task.checkCancellation()
         }
         return empty
     }

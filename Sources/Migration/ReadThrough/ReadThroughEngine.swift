@@ -8,10 +8,12 @@ import Synchronization
 /// It stands below S3 and gRPC, so that rights, ranges and conditions are decided as for any object. Before a key is changed it is
 /// settled: copied with its versions, and never looked for at the source again. A node without a source does not have this layer.
 package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
-    private struct Settling: Hashable {
+    private struct Settling: Hashable, Sendable {
         var bucket: String
         var key: ObjectKey
     }
+
+    private typealias Slots = CopySlots<Settling, Task<Void, any Error>>
 
     package struct BodyReader: ObjectBodyReader {
         fileprivate let reader: any ObjectBodyReader
@@ -32,9 +34,12 @@ package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
     private let source: S3Client
     private let buckets: Set<String>
     private let logger: Logger
-    private let settling = Mutex<[Settling: Task<Void, any Error>]>([:])
+    private let settling = Mutex(Slots(countMax: ReadThroughEngine.settlingCountMax))
+    private let started = ContinuousClock.now
 
     package init(_ base: Base, source: S3Client, buckets: Set<String>, logger: Logger) {
+        var source = source
+        source.backoff = .brief
         (self.base, self.source, self.buckets, self.logger) = (base, source, buckets, logger)
     }
 
@@ -75,14 +80,19 @@ package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
     private func settle(_ key: ObjectKey, in bucket: ReadThroughBucket<Base>) async throws {
         guard try await bucket.note(key) != .settled else { return }
         let name = Settling(bucket: bucket.info.name, key: key)
-        let task = settling.withLock { tasks in
-            if tasks[name] == nil, tasks.count < Self.settlingCountMax {
-                tasks[name] = Task.detached { [self] in
-                    defer { settling.withLock { $0[name] = nil } }
+        let (task, admission) = settling.withLock { slots -> (Task<Void, any Error>?, Slots.Admission) in
+            if let task = slots[name] { return (task, .free) }
+            let admission = slots.admit(name, now: started.duration(to: .now)) { ticket in
+                Task.detached { [self] in
+                    defer { settling.withLock { $0.release(ticket) } }
                     try await bucket.settle(key) { logger.notice("An object was copied that has no checksum at the source") }
                 }
             }
-            return tasks[name]
+            return (slots[name], admission)
+        }
+        if case .taken(let slow) = admission {
+            logger.warning("A slow copy from the source is stopped to make room for another")
+            slow.cancel()
         }
         guard let task else { throw MetadataError(.unavailable, "too many keys are being copied") }
         try await task.value
@@ -102,7 +112,7 @@ package final class ReadThroughEngine<Base: MetadataEngine>: MetadataEngine {
             }
             let info = ObjectInfo(
                 versionID: .null, isLatest: true, etag: object.etag, size: object.size,
-                lastModifiedMilliseconds: object.modifiedMilliseconds, attributes: try object.attributes(), checksum: nil,
+                lastModifiedMilliseconds: object.head.modifiedMilliseconds, attributes: try object.attributes(), checksum: nil,
                 owner: bucket.info.owner, bucketVersioning: .unversioned, parts: [])
             return (info, object)
         }

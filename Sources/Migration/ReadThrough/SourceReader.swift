@@ -32,7 +32,7 @@ actor SourceReader: ObjectBodyReader {
                 }
                 // Where the client's range ends is not known here: the longer it reads, the more is asked for.
                 let count = max(UInt64(maxByteCount), min(8 * (window?.byteCount ?? 0), Self.windowByteCountMax))
-                window = try await object.bytes(offset..<min(offset + count, object.size), hashes: false)
+                window = try await object.bytes(offset..<min(offset + count, object.size), checks: .init(computesMD5: false))
             }
         } catch { throw MetadataError(readingThrough: error, logger) }
         let bytes = pending.readSlice(length: min(maxByteCount, pending.readableBytes)) ?? ByteBuffer()

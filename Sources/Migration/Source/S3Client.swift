@@ -4,6 +4,7 @@ import Metadata
 import NIOCore
 import NIOHTTP1
 import S3API
+import Synchronization
 import WebRequests
 
 /// Signed requests to an S3 server, path-style.
@@ -20,6 +21,35 @@ package struct S3Client: Sendable {
         var service = "s3"
         /// For which the server may be silent.
         var seconds: Int64 = 60
+
+        /// A write that has failed may have had its effect, so only its caller knows how to go on. IAM reads by POST.
+        fileprivate var onlyReads: Bool {
+            method == .GET || method == .HEAD
+                || service == "iam" && ["Action=Get", "Action=List"].contains { body.starts(with: $0.utf8) }
+        }
+    }
+
+    /// What follows the head of an answer.
+    final class Body: Sendable {
+        private let client: S3Client
+        private let exchange: WebClient.Exchange
+        private let pace = Mutex(Pace())
+
+        fileprivate init(_ exchange: WebClient.Exchange, of client: S3Client) {
+            self.client = client
+            self.exchange = exchange
+        }
+
+        /// Nil at its end.
+        func read() async throws -> ByteBuffer? {
+            try Task.checkCancellation()
+            let start = ContinuousClock.now
+            guard let bytes = try await client.reaching({ try await exchange.read() }) else { return nil }
+            guard pace.withLock({ $0.admits(bytes.readableBytes, after: start.duration(to: .now)) }) else {
+                throw MigrationError("\(client.web.url): it sends less than 64 KiB in a minute", kind: .unreachable)
+            }
+            return bytes
+        }
     }
 
     /// A page of 1,000 keys of 1,024 bytes, each escaped, has less.
@@ -29,6 +59,8 @@ package struct S3Client: Sendable {
     private let region: String
     private let accessKey: String
     private let secretKey: String
+    /// For requests that only read.
+    var backoff = Backoff.patient
 
     package init(
         _ url: ServiceURL, region: String, accessKey: String, secretKey: String, authorityFile: String?
@@ -40,9 +72,16 @@ package struct S3Client: Sendable {
     }
 
     /// The head of a successful answer, whose body is still to be read.
-    /// - Parameter content: in place of the request's own body.
-    func open(_ request: Request, content: SourceBytes? = nil) async throws -> (headers: HTTPHeaders, body: WebClient.Exchange)
-    {
+    func open(_ request: Request) async throws -> (headers: HTTPHeaders, body: Body) {
+        try await repeating(request) { try await openOnce(request, content: nil) }
+    }
+
+    private func repeating<Value>(_ request: Request, _ attempt: () async throws -> Value) async throws -> Value {
+        request.onlyReads ? try await retrying(with: backoff, attempt) : try await attempt()
+    }
+
+    private func openOnce(_ request: Request, content: SourceBytes?) async throws -> (headers: HTTPHeaders, body: Body) {
+        try Task.checkCancellation()
         let (head, exchange) = try await reaching {
             let exchange = try await web.begin(signed(request, streamedByteCount: content?.byteCount), seconds: request.seconds)
             do {
@@ -53,19 +92,19 @@ package struct S3Client: Sendable {
             }
             return (try await exchange.answer(), exchange)
         }
-        if (200..<300).contains(head.status.code) { return (head.headers, exchange) }
-        let root = try? XMLReader.read(try await collect(exchange))
-        let error = root?.child("Error") ?? root
-        let code = String((error?.value("Code") ?? "").prefix(64))
-        let message = error?.value("Message").map { ": \($0.prefix(400))" } ?? ""
+        let body = Body(exchange, of: self)
+        if (200..<300).contains(head.status.code) { return (head.headers, body) }
         throw MigrationError(
-            "\(web.url) answers \(head.status.code) \(code)\(message)", kind: .answered(status: head.status.code, code: code))
+            server: "\(web.url)", status: head.status.code, headers: head.headers, body: try await collect(body))
     }
 
+    /// - Parameter content: in place of the request's own body.
     @discardableResult
     func send(_ request: Request, content: SourceBytes? = nil) async throws -> (headers: HTTPHeaders, body: [UInt8]) {
-        let (headers, exchange) = try await open(request, content: content)
-        return (headers, try await collect(exchange))
+        try await repeating(request) {
+            let (headers, body) = try await openOnce(request, content: content)
+            return (headers, try await collect(body))
+        }
     }
 
     /// - Parameter root: what another server says with the status 200 must not pass for an empty list.
@@ -78,17 +117,18 @@ package struct S3Client: Sendable {
         return document
     }
 
-    private func collect(_ exchange: WebClient.Exchange) async throws -> [UInt8] {
+    private func collect(_ body: Body) async throws -> [UInt8] {
         var all: [UInt8] = []
-        while let bytes = try await reaching({ try await exchange.read() }) {
+        while let bytes = try await body.read() {
             all += bytes.readableBytesView
             guard all.count <= Self.documentByteCountMax else { throw MigrationError("the answer is too long") }
         }
         return all
     }
 
-    func reaching<Value>(_ body: () async throws -> Value) async throws -> Value {
+    private func reaching<Value>(_ body: () async throws -> Value) async throws -> Value {
         do { return try await body() } catch let failure as WebClient.Failure {
+            try Task.checkCancellation()
             throw MigrationError("\(web.url): \(failure)", kind: .unreachable)
         }
     }
@@ -130,12 +170,4 @@ package struct S3Client: Sendable {
         return HTTPRequestHead(
             version: .http1_1, method: request.method, uri: query.isEmpty ? path : "\(path)?\(query)", headers: headers)
     }
-}
-
-extension [UInt8] {
-    var text: String { String(decoding: self, as: UTF8.self) }
-}
-
-extension XMLElement {
-    func all(_ name: String) -> [XMLElement] { children.filter { $0.name == name } }
 }

@@ -1,75 +1,5 @@
-import Crypto
-package import Metadata
-package import S3API
-
-/// An object, a version or a delete marker in another server's listing.
-package struct SourceVersion: Sendable {
-    package let key: ObjectKey
-    /// Nil: the listing has no versions.
-    package let id: String?
-    let isDeleteMarker: Bool
-    let isLatest: Bool
-    let etag: ETag
-    let size: UInt64
-    let modifiedMilliseconds: UInt64
-
-    fileprivate init(_ element: XMLElement, key: [UInt8]) throws {
-        isDeleteMarker = element.name == "DeleteMarker"
-        guard let key = try? ObjectKey(key), let size = isDeleteMarker ? 0 : element.value("Size").flatMap(SourceObject.size),
-            let modified = element.value("LastModified").flatMap(ISODate.milliseconds)
-        else { throw MigrationError("a listing has an entry without a valid key, size or time") }
-        (self.key, self.size, modifiedMilliseconds) = (key, size, modified)
-        id = element.value("VersionId")
-        isLatest = element.value("IsLatest") == "true"
-        etag = ETag(ofSource: element.value("ETag") ?? "")
-    }
-}
-
-/// A page of ListObjectsV2 or ListObjectVersions.
-package struct SourcePage: Sendable {
-    /// By key, then newest first.
-    package let versions: [SourceVersion]
-    let prefixes: [[UInt8]]
-    /// The parameters that ask for the next page; nil: this is the last one.
-    let next: [String: String?]?
-
-    package init(_ document: XMLElement) throws {
-        let isEncoded = document.value("EncodingType") == "url"
-        func bytes(_ element: XMLElement?) throws -> [UInt8] {
-            let text = Array((element?.text ?? "").utf8)
-            guard isEncoded else { return text }
-            return try S3Target.percentDecoded(text.map { $0 == UInt8(ascii: "+") ? 0x20 : $0 }[...])
-        }
-        versions = Self.ordered(
-            try document.children.filter { ["Contents", "Version", "DeleteMarker"].contains($0.name) }
-                .map { try SourceVersion($0, key: try bytes($0.child("Key"))) })
-        prefixes = try document.all("CommonPrefixes").map { try bytes($0.child("Prefix")) }
-        if document.value("IsTruncated") != "true" {
-            next = nil
-        } else if let token = document.child("NextContinuationToken") {
-            next = ["continuation-token": token.text]
-        } else if let key = document.child("NextKeyMarker") {
-            let version = document.value("NextVersionIdMarker")
-            next = ["key-marker": try bytes(key).text, "version-id-marker": version == "" ? nil : version]
-        } else {
-            throw MigrationError("a listing does not say where it goes on")
-        }
-    }
-
-    /// The order of the document counts, since clocks may be wrong. But some servers list versions and delete markers apart: there only
-    /// the times tell how the two go together.
-    private static func ordered(_ listed: [SourceVersion]) -> [SourceVersion] {
-        var first = listed.prefix { $0.isDeleteMarker == listed[0].isDeleteMarker }
-        var second = listed[first.endIndex...]
-        guard second.allSatisfy({ $0.isDeleteMarker != listed[0].isDeleteMarker }) else { return listed }
-        var merged: [SourceVersion] = []
-        while let one = first.first, let other = second.first {
-            let isNewer = other.isLatest || !one.isLatest && other.modifiedMilliseconds > one.modifiedMilliseconds
-            merged.append((other.key == one.key ? isNewer : other.key < one.key) ? second.removeFirst() : first.removeFirst())
-        }
-        return merged + first + second
-    }
-}
+import Metadata
+import S3API
 
 /// Goes through a bucket, page by page or key by key.
 struct SourceListing {
@@ -77,13 +7,17 @@ struct SourceListing {
     private static let versionCountMax = 100_000
 
     private let client: S3Client
-    private let root: String
+    let withVersions: Bool
     private var request: S3Client.Request?
     private var pending: ArraySlice<SourceVersion> = []
+    /// That `nextHistory` has given.
+    private(set) var keyCount = 0
+    /// `nextHistory` strikes out each key that it gives.
+    var awaited: Set<ObjectKey> = []
 
     init(_ client: S3Client, bucket: String, withVersions: Bool, query: [String: String?] = [:]) {
         self.client = client
-        root = withVersions ? "ListVersionsResult" : "ListBucketResult"
+        self.withVersions = withVersions
         var query = query
         query["encoding-type"] = "url"
         if withVersions { query["versions"] = "" } else { query["list-type"] = "2" }
@@ -92,6 +26,7 @@ struct SourceListing {
 
     mutating func nextPage() async throws -> SourcePage? {
         guard let asked = request else { return nil }
+        let root = withVersions ? "ListVersionsResult" : "ListBucketResult"
         let page: SourcePage
         do { page = try SourcePage(try await client.document(root, asked)) } catch let error as MigrationError
             where error.isImpossibleKey && asked.query["prefix"] != nil
@@ -105,7 +40,7 @@ struct SourceListing {
 
     /// The key that `nextHistory` gives.
     mutating func nextKey() async throws -> ObjectKey? {
-        while pending.isEmpty, let page = try await retrying({ try await nextPage() }) { pending = page.versions[...] }
+        while pending.isEmpty, let page = try await nextPage() { pending = page.versions[...] }
         return pending.first?.key
     }
 
@@ -119,11 +54,31 @@ struct SourceListing {
                 throw MigrationError("a key has more than \(Self.versionCountMax) versions")
             }
         }
+        keyCount += 1
+        awaited.remove(key)
         return history.reversed()
     }
 }
 
 extension S3Client {
+    /// Room for ten million buckets. It ends the listing of a server that makes up a new token every time.
+    private static var bucketPageCountMax: Int { 10_000 }
+
+    /// Always asks for pages: AWS refuses any other request of an account that may have more than 10,000 buckets.
+    func buckets() async throws -> [String] {
+        var (names, tokens) = (Set<String>(), Set<String>())
+        var request = Request(query: ["max-buckets": "1000"])
+        while true {
+            let page = try SourceBucketPage(try await document("ListAllMyBucketsResult", request))
+            names.formUnion(page.names)
+            guard let token = page.continuationToken else { return names.sorted() }
+            guard tokens.insert(token).inserted, tokens.count < Self.bucketPageCountMax else {
+                throw MigrationError("the list of buckets does not end")
+            }
+            request.query["continuation-token"] = token
+        }
+    }
+
     /// All versions of one key, oldest first.
     func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
         var listing = SourceListing(
@@ -135,13 +90,4 @@ extension S3Client {
 extension MigrationError {
     /// MinIO has no keys that could not be names of files, such as `a//b`.
     var isImpossibleKey: Bool { ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(code) }
-}
-
-extension ETag {
-    /// A tag of a form that we do not have is stood for by its hash.
-    init(ofSource text: String) {
-        self = ETag(unquoted: text.filter { $0 != "\"" }) ?? ETag(md5: Array(Insecure.MD5.hash(data: Array(text.utf8))))
-    }
-
-    var digest: [UInt8] { [high, low].flatMap { word in (0..<8).map { UInt8(truncatingIfNeeded: word >> (56 - 8 * $0)) } } }
 }

@@ -24,6 +24,11 @@ struct Migrate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Only this bucket. May be repeated. (default: all)", valueName: "name"))
     var bucket: [String] = []
 
+    @Option(
+        help: ArgumentHelp(
+            "Also copy these keys, which the source does not list: a line bucket/key for each.", valueName: "file"))
+    var unlisted: String?
+
     @Flag(help: "Make the buckets with their settings, and copy no objects.")
     var noObjects = false
 
@@ -91,6 +96,10 @@ struct Migrate: AsyncParsableCommand {
     private func copy(_ log: MigrationLog) async throws {
         let source = try await Self.client("--from", from, keys: "RUSTFS_FROM", region: fromRegion, authority: fromCaCert)
         let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+        let unlistedKeys: UnlistedKeys?
+        do { unlistedKeys = try unlisted.map { try UnlistedKeys(file: $0) } } catch {
+            throw AdminFailure.unreadableFile("\(error)")
+        }
         // First, because policies of buckets name them.
         if let minioIam {
             let identities: Identities
@@ -105,6 +114,7 @@ struct Migrate: AsyncParsableCommand {
             try await Identities(at: iam, log: log).copy(to: target, log: log)
         }
         var options = BucketCopy.Options()
+        options.unlisted = unlistedKeys
         (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
         (options.overwrites, options.comparesBytes) = (overwrite, verify)
         try await BucketCopy(from: source, to: target, options: options, log: log).run(buckets: bucket)

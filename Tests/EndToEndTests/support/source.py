@@ -3,6 +3,7 @@
 It is moto, or MinIO if MINIO_BINARY names its program.
 """
 
+import base64
 import http.client
 import http.server
 import os
@@ -21,7 +22,10 @@ MINIO = os.environ.get("MINIO_BINARY")
 
 
 class Source:
-    """`url` is the proxy's. `fault(method, target, status, body)` may wait, and may return another status and body."""
+    """`url` is the proxy's. `fault(method, target, status, body)` may wait, and may return another status and body.
+
+    Headers that replace the source's may follow as a third value.
+    """
 
     def __init__(self, directory):
         directory.mkdir()
@@ -29,6 +33,7 @@ class Source:
         if MINIO:
             command = [MINIO, "server", directory / "data", "--address", f"127.0.0.1:{free_ports(1)[0]}"]
         environment = {"MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1], "MINIO_UPDATE": "off", "MINIO_BROWSER": "off"}
+        environment["MINIO_KMS_SECRET_KEY"] = "test:" + base64.b64encode(bytes(range(32))).decode()
         log = directory / "log"
         with log.open("w") as file:
             self.process = subprocess.Popen(command, stdout=file, stderr=file, env={**os.environ, **environment})
@@ -56,11 +61,14 @@ class Source:
                     answer = reply.status, reply.read()
                     connection.close()
                 fault = source.fault
-                status, body = fault and fault(self.command, self.path, *answer) or answer
+                status, body, *more = fault and fault(self.command, self.path, *answer) or answer
+                replaced = more[0] if more else {}
                 self.send_response_only(status)
                 for name, value in reply.getheaders():
-                    if name.lower() not in ("connection", "transfer-encoding", "content-length"):
+                    if name.lower() not in ("connection", "transfer-encoding", "content-length", *replaced):
                         self.send_header(name, value)
+                for name, value in replaced.items():
+                    self.send_header(name, value)
                 self.send_header("Content-Length", reply.getheader("Content-Length", 0) if self.command == "HEAD" else len(body))
                 self.end_headers()
                 self.wfile.write(b"" if self.command == "HEAD" else body)
@@ -69,7 +77,7 @@ class Source:
             do_GET = do_HEAD = do_POST = forward
 
         class Proxy(http.server.ThreadingHTTPServer):
-            request_queue_size = 128
+            request_queue_size = 512
 
             def handle_error(self, *request):
                 if not isinstance(sys.exception(), ConnectionError):

@@ -1,0 +1,51 @@
+/// Decides whether a failed request is tried again, and when.
+package struct Backoff: Sendable {
+    /// For `rustfs-admin migrate`. Three seconds are enough for a cluster to elect a leader. Throttling lasts longer, and is no fault.
+    package static let patient = Backoff(afterFault: .seconds(3), whileThrottled: .seconds(120), countsAttempts: false)
+    /// For a node while its client waits. That client has retries of its own.
+    package static let brief = Backoff(afterFault: .milliseconds(500), whileThrottled: .seconds(5), countsAttempts: true)
+
+    private static let stepMax = Duration.seconds(20)
+
+    /// No new attempt is planned once this much time is spent.
+    private let afterFault: Duration
+    private let whileThrottled: Duration
+    /// Whether the attempts themselves count as time spent, or only the pauses. The copy of a large object may fail after an hour.
+    private let countsAttempts: Bool
+    private var step = Duration.milliseconds(100)
+    /// Apart, so that one fault in a long time of throttling does not end it.
+    private var spent = (onFaults: Duration.zero, throttled: Duration.zero)
+
+    private init(afterFault: Duration, whileThrottled: Duration, countsAttempts: Bool) {
+        (self.afterFault, self.whileThrottled, self.countsAttempts) = (afterFault, whileThrottled, countsAttempts)
+    }
+
+    /// The pause before the next attempt; nil: give up.
+    /// - Parameter jitter: random, from 0 to 1, so that requests that failed together do not come back together.
+    package mutating func pause(after error: MigrationError, attempt: Duration, jitter: Double) -> Duration? {
+        let asked = error.retryAfter ?? .zero
+        guard error.isTransient, asked <= whileThrottled else { return nil }
+        let pause = max(asked, step / 2) + step / 2 * jitter
+        step = min(step * 2, Self.stepMax)
+        let used = (error.isThrottled ? spent.throttled : spent.onFaults) + (countsAttempts ? attempt : .zero)
+        guard used < (error.isThrottled ? whileThrottled : afterFault) else { return nil }
+        if error.isThrottled { spent.throttled = used + pause } else { spent.onFaults = used + pause }
+        return pause
+    }
+}
+
+/// Tries again after a transient error.
+func retrying<Value>(with backoff: Backoff = .patient, _ body: () async throws -> Value) async throws -> Value {
+    var backoff = backoff
+    while true {
+        let start = ContinuousClock.now
+        do { return try await body() } catch let error as MigrationError where !error.isGivenUp {
+            guard let pause = backoff.pause(after: error, attempt: start.duration(to: .now), jitter: .random(in: 0...1)) else {
+                var last = error
+                last.isGivenUp = true
+                throw last
+            }
+            try await Task.sleep(for: pause)
+        }
+    }
+}
