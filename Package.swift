@@ -429,7 +429,9 @@ let package = Package(
                 "Addresses", "Metadata", "Notifications", "S3API", nioCore, .product(name: "Logging", package: "swift-log"),
             ]
         ),
-        .testTarget(name: "MigrationTests", dependencies: ["Migration", "S3API"]),
+        .testTarget(
+            name: "MigrationTests",
+            dependencies: ["Metadata", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .testTarget(
             name: "WebRequestsTests",
             dependencies: [

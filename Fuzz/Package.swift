@@ -74,6 +74,9 @@ let package = Package(
         .executableTarget(
             name: "fuzz-ranges", dependencies: ["Metadata", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .executableTarget(
+            name: "fuzz-migration-source",
+            dependencies: ["Crypto", "Metadata", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
+        .executableTarget(
             name: "fuzz-xml", dependencies: ["CLibXML2", "S3API"],
             swiftSettings: [.unsafeFlags(["-Xcc", "-I/usr/include/libxml2"])]),
         .executableTarget(

@@ -1,0 +1,1 @@
+../../../Sources/Migration/Source/SourcePage.swift
