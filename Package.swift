@@ -431,7 +431,7 @@ let package = Package(
         ),
         .testTarget(
             name: "MigrationTests",
-            dependencies: ["Metadata", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
+            dependencies: ["Metadata", "AccessPolicy", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .testTarget(
             name: "WebRequestsTests",
             dependencies: [

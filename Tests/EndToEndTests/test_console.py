@@ -346,6 +346,21 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     console.inspect("audit")
 
 
+def test_a_policy_is_told_from_the_ready_made_one_of_its_name(console, node):
+    iam = make_client(node, service="iam")
+    document = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "s3:PutObject", "Resource": "*"}}
+    own = iam.create_policy(PolicyName="writeonly", PolicyDocument=json.dumps(document))["Policy"]["Arn"]
+    console.sign_in(node, page="users")
+    console.press("Create user")
+    console.answer("Create", {"Name": "twin", "Policy": "writeonly (ready-made)"})
+    console.sees("User twin")
+    expect(console.page.get_by_role("cell", name="writeonly (ready-made)")).to_be_visible()
+    console.press("Detach")
+    wait_until(lambda: not iam.list_attached_user_policies(UserName="twin")["AttachedPolicies"], 60, "the policy is detached")
+    iam.delete_user(UserName="twin")
+    iam.delete_policy(PolicyArn=own)
+
+
 def test_what_is_refused_destroys_nothing(console, node, s3, versioned):
     keys = make_user(node, "helper", {"NotAction": "iam:DeleteUser"})
     other = make_client(node, make_user(node, "other", {"Action": "s3:*"}))

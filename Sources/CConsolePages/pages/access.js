@@ -9,7 +9,10 @@ import {
 const pages = [["Users", "users"], ["Groups", "groups"], ["Policies", "policies"], ["What may a key do?", "rights"]];
 const head = (tab, title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Access"}, tabs(pages, tab))];
 const nameField = name => field("Name", name, {required: true, hint: "Letters, digits and + = , . @ _ -"});
-const policyChoices = async () => (await iamList("ListPolicies", "Policies")).map(policy => [policy.Arn, policy.PolicyName]);
+const policyChoices = async () => (await iamList("ListPolicies", "Policies")).map((policy, _, every) => {
+  const isShared = every.some(other => other !== policy && other.PolicyName.toLowerCase() === policy.PolicyName.toLowerCase());
+  return [policy.Arn, isShared ? `${policy.PolicyName} (${isReadyMade(policy.Arn) ? "ready-made" : "own"})` : policy.PolicyName];
+});
 const ownName = () => session.arn.includes(":user/") && session.arn.split("/").at(-1).toLowerCase();
 const isReadyMade = arn => arn.startsWith("arn:aws:iam::aws:");
 
@@ -66,7 +69,7 @@ function policiesCard(kind, who) {
   }
   return card("Policies", button("Attach", attach), later(async () => table(["Name.name", "[Actions]"], [
     ...(await attachedPolicies(kind, who)).map(({PolicyName, PolicyArn}) =>
-      [link(PolicyName, "policy", {arn: PolicyArn}), row(button("Detach", thenReload(() => iam(`Detach${kind}Policy`, {...who, PolicyArn}))))]),
+      [h("span", link(PolicyName, "policy", {arn: PolicyArn}), isReadyMade(PolicyArn) ? " (ready-made)" : ""), row(button("Detach", thenReload(() => iam(`Detach${kind}Policy`, {...who, PolicyArn}))))]),
     ...(await inlinePolicies(kind, who)).map(PolicyName => [`${PolicyName} (inline)`, row(
       button("Edit", () => edit({...who, PolicyName})),
       dangerButton("Delete", `Delete ${PolicyName}`, "What it allows or denies ends at once.", () => iam(`Delete${kind}Policy`, {...who, PolicyName})))]),

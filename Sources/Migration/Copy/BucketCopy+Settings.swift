@@ -2,8 +2,7 @@ import NIOHTTP1
 import S3API
 
 extension BucketCopy {
-    /// The block is last, since it may forbid to put a policy that the source has from before.
-    private static let copiedSettings = ["tagging", "cors", "policy", "publicAccessBlock"]
+    private static let copiedSettings = ["tagging", "cors", "publicAccessBlock"]
     /// Which the service does not have, or which name things of the source.
     private static let otherSettings = [
         "lifecycle", "object-lock", "encryption", "replication", "notification", "website", "logging",
@@ -29,18 +28,15 @@ extension BucketCopy {
         return true
     }
 
-    /// What the bucket has here stays.
+    /// All but the policy. What the bucket has here stays.
     /// - Parameter isInUse: what it lacks, a client may have removed.
     func copySettings(of bucket: String, isInUse: Bool) async {
         for name in Self.copiedSettings {
             await log.attempt("\(bucket)?\(name)") {
                 let ours = try await target.setting(name, of: bucket)
-                guard let theirs = try await source.setting(name, of: bucket) else {
-                    if ours != nil, name == "policy" { log.remark("\(bucket)?policy", "it is only here, and stays") }
-                    return
-                }
+                guard let theirs = try await source.setting(name, of: bucket) else { return }
                 if ours == nil, !isInUse {
-                    try await target.send(.init(method: .PUT, bucket: bucket, query: [name: ""], body: theirs))
+                    try await target.put(name, theirs, of: bucket)
                 } else if ours.map(Self.meaning) != Self.meaning(of: theirs) {
                     log.remark("\(bucket)?\(name)", "it differs from what is here, which stays")
                 }
@@ -71,8 +67,12 @@ extension BucketCopy {
 }
 
 extension S3Client {
+    func put(_ name: String, _ document: [UInt8], of bucket: String) async throws {
+        try await send(.init(method: .PUT, bucket: bucket, query: [name: ""], body: document))
+    }
+
     /// Nil: the bucket has none, or the server does not know of such a thing.
-    fileprivate func setting(_ name: String, of bucket: String) async throws -> [UInt8]? {
+    func setting(_ name: String, of bucket: String) async throws -> [UInt8]? {
         do {
             let document = try await send(.init(bucket: bucket, query: [name: ""])).body
             return document.isEmpty ? nil : document

@@ -14,6 +14,8 @@ package final class BucketCopy: Sendable {
         package var overwrites = false
         /// What is here already is compared by its bytes, not by its ETag.
         package var comparesBytes = false
+        /// Nil: the source's answers tell.
+        package var policyDialect: PolicyDialect?
 
         package init() {}
     }
@@ -57,7 +59,12 @@ package final class BucketCopy: Sendable {
         let isVersioned = try await retrying { try await prepare(bucket, isNew: isNew) }
         let isReadThrough = try await retrying { try await self.isReadThrough(bucket) }
         await copySettings(of: bucket, isInUse: isReadThrough && !isNew)
-        guard options.copiesObjects else { return }
+        let policy = try await preparePolicy(of: bucket, dialect: options.policyDialect, isInUse: isReadThrough && !isNew)
+        if options.copiesObjects { try await copyObjects(of: bucket, isVersioned: isVersioned, isReadThrough: isReadThrough) }
+        if let policy { await install(policy, in: bucket) }
+    }
+
+    private func copyObjects(of bucket: String, isVersioned: Bool, isReadThrough: Bool) async throws {
         var theirs = SourceListing(source, bucket: bucket, withVersions: isVersioned)
         theirs.awaited = options.unlisted?[bucket] ?? []
         if isReadThrough {

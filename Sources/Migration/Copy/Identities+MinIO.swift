@@ -5,6 +5,7 @@ extension Identities {
     private static let fileByteCountMax = 64 << 20
     /// Every MinIO has them. They are copied only if somebody has them.
     private static let builtInPolicies: Set = ["consoleAdmin", "diagnostics", "readonly", "readwrite", "writeonly"]
+    private static let denialOfAll = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 
     /// - Parameter directory: `iam-assets` of the archive that `mc admin cluster iam export` writes.
     package init(minIOExport directory: String, log: MigrationLog) throws {
@@ -16,14 +17,13 @@ extension Identities {
             return entries
         }
         self.init()
-        let listed = try file("policies")
-        let documents = try listed.compactMapValues(PolicyText.text(ofMinIO:))
-        let administrative = Set(listed.keys).subtracting(documents.keys)
+        prefixOfHidingPolicies = "minio-"
         var used: Set<String> = []
         func attached(_ mapping: [String: Any]?) -> Set<String> {
-            let names = Set((mapping?["policy"] as? String ?? "").split(separator: ",").map(String.init))
+            let list = (mapping?["policy"] as? String ?? "").split(separator: ",")
+            let names = Set(list.map { $0.trimmingCharacters(in: .whitespaces) })
             used.formUnion(names)
-            return names.subtracting(administrative)
+            return names
         }
 
         let (ofUsers, ofGroups) = (try file("user_mappings"), try file("group_mappings"))
@@ -33,43 +33,78 @@ extension Identities {
             users[name] = Identity(policies: attached(ofUsers[name]), keys: [key])
         }
         for (name, group) in try file("groups") {
-            let isEnabled = group["status"] as? String == "enabled"
-            if !isEnabled { log.remark("group \(name)", "it is disabled, and gets no policies here") }
-            groups[name] = Identity(policies: isEnabled ? attached(ofGroups[name]) : [])
+            groups[name] = Identity(policies: attached(ofGroups[name]))
+            if group["status"] as? String != "enabled" {
+                groups[name]?.inlinePolicies["disabled"] = Self.denialOfAll
+                log.remark("group \(name)", "it is disabled, so its inline policy `disabled` denies its members everything")
+            }
             for member in group["members"] as? [String] ?? [] { users[member]?.groups.insert(name) }
         }
-        policies = documents.filter { used.contains($0.key) || !Self.builtInPolicies.contains($0.key) }
-        for name in administrative.intersection(used) {
-            log.remark("policy \(name)", "it is only about MinIO's administration")
+        var originals: [String: MinIOPolicy] = [:]
+        for (name, fields) in try file("policies").sorted(by: { $0.key < $1.key }) {
+            guard used.contains(name) || !Self.builtInPolicies.contains(name) else { continue }
+            do {
+                let original = try MinIOPolicy(json: Array(try JSONSerialization.data(withJSONObject: fields)))
+                let translated = try original.translated()
+                log.note(translated, of: "policy \(name)")
+                (originals[name], policies[name]) = (original, translated.document)
+            } catch { log.fail("policy \(name)", "\(error)") }
+        }
+        // These say nothing here. A policy that could not be translated stays attached, and keeps its holders from being copied.
+        let empty = Set(originals.keys).subtracting(policies.keys)
+        for name in Array(users.keys) { users[name]?.policies.subtract(empty) }
+        for name in Array(groups.keys) { groups[name]?.policies.subtract(empty) }
+        if !users.isEmpty {
+            log.remark(
+                "users",
+                "unlike in MinIO, a write with If-Match and a request for the attributes of a version also need the right to "
+                    + "read the object, and a copy of an object with tags needs the right to read them")
         }
         let foreign = Set(try file("stsuser_mappings").keys).union(Set(ofGroups.keys).subtracting(groups.keys))
-        for name in foreign { log.remark(name, "users and groups of an identity provider are not copied") }
-        for (id, account) in try file("svcaccts") { try add(serviceAccount: id, account, log) }
+        for name in foreign.sorted() { log.lose(name, "users and groups of an identity provider are not copied") }
+        for (id, account) in try file("svcaccts").sorted(by: { $0.key < $1.key }) {
+            do { try add(serviceAccount: id, account, originals: originals, log) } catch {
+                log.fail("key \(id)", "\(error)")
+            }
+        }
     }
 
-    private mutating func add(serviceAccount id: String, _ account: [String: Any], _ log: MigrationLog) throws {
+    private mutating func add(
+        serviceAccount id: String, _ account: [String: Any], originals: [String: MinIOPolicy],
+        _ log: MigrationLog
+    ) throws {
         guard let name = account["parent"] as? String, var parent = users[name] else {
-            return log.fail("key \(id)", "it belongs to MinIO's root user or to a user of an identity provider")
+            throw MigrationError("it belongs to MinIO's root user or to a user of an identity provider")
         }
         let key = Key(
             id: id, secret: account["secretKey"] as? String ?? "",
             isActive: account["status"] as? String == "on" && parent.keys[0].isActive,
             // The beginning of 1970 stands for never.
             expiration: (account["expiration"] as? String).flatMap { $0 < "1971" ? nil : $0 })
-        guard let policy = account["sessionPolicy"] as? [String: Any] else {
+        // MinIO takes a document without a version and without statements for no policy.
+        guard let fields = account["sessionPolicy"] as? [String: Any],
+            !(fields["Version"] as? String ?? "").isEmpty || fields["Statement"] is [Any]
+        else {
             users[name]?.keys.append(key)
             return
         }
         // A key has no policy of its own here. It becomes a user like its parent, with that policy as the boundary.
         let boundary = "key-\(id)"
-        guard users[id] == nil, policies[boundary] == nil, let document = try PolicyText.text(ofMinIO: policy) else {
-            return log.fail("key \(id)", "its own policy cannot be taken")
+        guard users[id] == nil, policies[boundary] == nil else {
+            throw MigrationError("it has its own policy, and there is a user \(id) or a policy \(boundary) already")
         }
+        let inherited = parent.policies.union(parent.groups.flatMap { groups[$0]?.policies ?? [] })
+        var own = try MinIOPolicy(json: Array(try JSONSerialization.data(withJSONObject: fields)))
+        if (inherited.compactMap { originals[$0] } + [own]).contains(where: \.allowsListingOnlyVersions) {
+            own.statements.append(.init(isAllow: false, actions: ["s3:ListBucketVersions"], resources: ["*"]))
+        }
+        let translated = try own.translated()
+        let document = translated.document ?? Self.denialOfAll
         // Under another name it would escape what is denied to its parent, and get the folder of that name.
-        let inherited = parent.policies.union(parent.groups.flatMap { groups[$0]?.policies ?? [] }).compactMap { policies[$0] }
-        guard !(inherited + [document]).contains(where: { $0.lowercased().contains("aws:username") }) else {
-            return log.fail("key \(id)", "it has its own policy, and its rights depend on the name of its user")
+        guard !(inherited.compactMap { policies[$0] } + [document]).contains(where: { $0.contains("aws:username") }) else {
+            throw MigrationError("it has its own policy, and its rights depend on the name of its user")
         }
+        log.note(translated, of: "key \(id)")
         (parent.keys, parent.boundary) = ([key], boundary)
         users[id] = parent
         policies[boundary] = document

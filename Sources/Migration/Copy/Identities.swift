@@ -35,6 +35,8 @@ package struct Identities: Sendable {
     var users: [String: Identity] = [:]
     var groups: [String: Identity] = [:]
     var policies: [String: String] = [:]
+    /// Put before the name of a policy that would hide a ready-made one. Nil: names stay as they are.
+    var prefixOfHidingPolicies: String?
     private var policyARNs: [String: String] = [:]
     private var roles: [String] = []
 
@@ -108,6 +110,34 @@ package struct Identities: Sendable {
 
     /// Adds what is missing. Whoever would lack a policy or a group is left out, since that may deny something.
     package func copy(to client: S3Client, log: MigrationLog) async throws {
+        var renamed = self
+        if let prefix = prefixOfHidingPolicies {
+            let readyMade = try await client.iam("ListPolicies", ["Scope": "AWS"]).members("Policies")
+            var taken = Set(readyMade.compactMap { $0.value("PolicyName")?.lowercased() })
+            let hiding = policies.keys.filter { taken.contains($0.lowercased()) }.sorted()
+            taken.formUnion(policies.keys.map { $0.lowercased() })
+            for name in hiding {
+                var new = prefix + name
+                while !taken.insert(new.lowercased()).inserted { new = prefix + new }
+                renamed.rename(policy: name, to: new)
+                log.remark("policy \(name)", "a ready-made policy has that name, so it is called \(new) here")
+            }
+        }
+        try await renamed.add(to: client, log: log)
+    }
+
+    private mutating func rename(policy name: String, to new: String) {
+        func renaming(_ identity: Identity) -> Identity {
+            var identity = identity
+            if identity.policies.remove(name) != nil { identity.policies.insert(new) }
+            return identity
+        }
+        let document = policies.removeValue(forKey: name)
+        policies[new] = document
+        (users, groups) = (users.mapValues(renaming), groups.mapValues(renaming))
+    }
+
+    private func add(to client: S3Client, log: MigrationLog) async throws {
         let here = try await Identities(at: client)
         var arns: [String: String] = [:]
         for (name, document) in policies.sorted(by: { $0.key < $1.key }) {

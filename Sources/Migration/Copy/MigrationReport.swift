@@ -22,6 +22,8 @@ package struct MigrationReport: Sendable, Encodable {
     package var failed = 0
     /// The first of what has failed.
     package var failures: [Entry] = []
+    /// The first of the rights that a policy gave at the source and does not give here.
+    package var lostRights: [Entry] = []
     /// The first of what is different here, and no failure.
     package var remarks: [Entry] = []
 }
@@ -51,6 +53,16 @@ package final class MigrationLog: Sendable {
     func remark(_ what: String, _ why: String) {
         count { if $0.remarks.count < Self.entryCountMax { $0.remarks.append(.init(what: what, why: why)) } }
         tell("Note: \(what): \(why)")
+    }
+
+    func lose(_ what: String, _ why: String) {
+        count { if $0.lostRights.count < Self.entryCountMax { $0.lostRights.append(.init(what: what, why: why)) } }
+        tell("Right lost: \(what): \(why)")
+    }
+
+    func note(_ policy: TranslatedPolicy, of what: String) {
+        for loss in policy.losses { lose(what, loss) }
+        for text in policy.remarks { remark(what, text) }
     }
 
     /// Notes a failure and goes on. - Parameter body: may be repeated.

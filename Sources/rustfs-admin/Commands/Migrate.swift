@@ -12,8 +12,12 @@ struct Migrate: AsyncParsableCommand {
             and RUSTFS_SECRET_KEY for this service. With _FILE appended, each names a file instead.
 
             The source is only read. Stop the command at any time: run again, it copies what is missing. It exits with 1 if \
-            something was not taken. docs/operations/migrate.md has the steps.
+            something was not taken, and with 3 if all was taken but a policy gives fewer rights than in MinIO. \
+            docs/operations/migrate.md has the steps.
             """)
+
+    /// Not 1, because running the command again does not change it.
+    private static let rightsLost = ExitCode(3)
 
     @Option(help: ArgumentHelp("S3 endpoint of the source.", valueName: "url"))
     var from: String
@@ -40,6 +44,12 @@ struct Migrate: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("Copy users, groups and policies from this endpoint of IAM's API.", valueName: "url"))
     var fromIam: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "How the source reads bucket policies: minio (they are translated) or aws (they are copied). (default: detected)",
+            valueName: "dialect"))
+    var fromPolicies: String?
 
     @Flag(help: "Where a key differs, put the source's newest version over what is here.")
     var overwrite = false
@@ -68,6 +78,9 @@ struct Migrate: AsyncParsableCommand {
     func validate() throws {
         guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be between 1 and 64.") }
         guard minioIam == nil || fromIam == nil else { throw ValidationError("Give --minio-iam or --from-iam, not both.") }
+        if let fromPolicies, PolicyDialect(rawValue: fromPolicies) == nil {
+            throw ValidationError("--from-policies must be minio or aws.")
+        }
     }
 
     func run() async throws {
@@ -91,6 +104,7 @@ struct Migrate: AsyncParsableCommand {
             }
         }
         if report.failed > 0 { throw ExitCode.refused }
+        if !report.lostRights.isEmpty { throw Self.rightsLost }
     }
 
     private func copy(_ log: MigrationLog) async throws {
@@ -117,6 +131,7 @@ struct Migrate: AsyncParsableCommand {
         options.unlisted = unlistedKeys
         (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
         (options.overwrites, options.comparesBytes) = (overwrite, verify)
+        options.policyDialect = fromPolicies.flatMap { PolicyDialect(rawValue: $0) } ?? (minioIam == nil ? nil : .minio)
         try await BucketCopy(from: source, to: target, options: options, log: log).run(buckets: bucket)
     }
 
@@ -163,7 +178,7 @@ struct Migrate: AsyncParsableCommand {
     private static func summary(_ report: MigrationReport) -> String {
         let counts = [
             ("buckets", report.buckets), ("users", report.users), ("copied", report.copied), ("already here", report.present),
-            ("settled", report.settled),
+            ("settled", report.settled), ("lost rights", report.lostRights.count),
         ]
         return counts.filter { $1 > 0 }.map { "\($0) \($1), " }.joined() + "not taken \(report.failed)"
             + (report.bytes > 0 ? ", \(Amount.bytes(report.bytes))" : "")

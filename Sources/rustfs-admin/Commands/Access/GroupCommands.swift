@@ -63,6 +63,7 @@ struct GroupInfo: AccessCommand {
         let group = try await iam.call("GetGroup", identity.with(["MaxItems": "1"]))["Group"]
         let users = try await iam.list("GetGroup", "Users", identity.with())
         let policies = try await iam.policies(of: identity)
+        let attached = try await iam.names(ofAttached: policies.managed)
         show(
             .fields([
                 "Group": group, "Users": .list(users), "AttachedPolicies": .list(policies.managed),
@@ -70,7 +71,7 @@ struct GroupInfo: AccessCommand {
             ]),
             "Group:     \(group["GroupName"].cell) (\(group["Arn"].cell))",
             "Created:   \(group["CreateDate"].cell)",
-            "Policies:  \(AccessValue.list(policies.managed).each("PolicyName").cell)",
+            "Policies:  \(attached.cell)",
             "Inline:    \(AccessValue.list(policies.own).cell)",
             "Users:     \(AccessValue.list(users).each("UserName").cell)")
     }

@@ -177,7 +177,7 @@ struct DetachPolicy: AccessCommand {
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         let identity = try target.identity
-        let parameters = identity.with(["PolicyArn": try await iam.policyARN(name)])
+        let parameters = identity.with(["PolicyArn": try await iam.policyARN(name, attachedTo: identity)])
         let answer: AccessValue
         do throws(AdminFailure) { answer = try await iam.call("Detach\(identity.kind.rawValue)Policy", parameters) } catch {
             let isInline = try await iam.policies(of: identity).own.contains(.text(name))

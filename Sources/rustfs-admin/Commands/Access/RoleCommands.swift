@@ -110,12 +110,13 @@ struct RoleInfo: AccessCommand {
         let identity = IAMIdentity(kind: .role, name: name)
         let role = try await iam.call("GetRole", identity.with())["Role"]
         let policies = try await iam.policies(of: identity)
+        let attached = try await iam.names(ofAttached: policies.managed)
         show(
             .fields(["Role": role, "AttachedPolicies": .list(policies.managed), "PolicyNames": .list(policies.own)]),
             "Role:      \(role["RoleName"].cell) (\(role["Arn"].cell))",
             "Created:   \(role["CreateDate"].cell)",
             "Sessions:  up to \(role["MaxSessionDuration"].cell) seconds",
-            "Policies:  \(AccessValue.list(policies.managed).each("PolicyName").cell)",
+            "Policies:  \(attached.cell)",
             "Inline:    \(AccessValue.list(policies.own).cell)",
             "Boundary:  \(role["PermissionsBoundary"]["PermissionsBoundaryArn"].cell)",
             "Trust:     \(AccessValue.text(role["AssumeRolePolicyDocument"].decodedDocument).cell)")

@@ -77,6 +77,7 @@ struct UserInfo: AccessCommand {
         let policies = try await iam.policies(of: identity)
         let groups = try await iam.list("ListGroupsForUser", "Groups", identity.with())
         let keys = try await iam.list("ListAccessKeys", "AccessKeyMetadata", identity.with())
+        let attached = try await iam.names(ofAttached: policies.managed)
         show(
             .fields([
                 "User": user, "AttachedPolicies": .list(policies.managed), "PolicyNames": .list(policies.own),
@@ -85,7 +86,7 @@ struct UserInfo: AccessCommand {
             "User:      \(user["UserName"].cell) (\(user["Arn"].cell))",
             "Status:    \(Ban.status(.list(policies.own)))",
             "Created:   \(user["CreateDate"].cell)",
-            "Policies:  \(AccessValue.list(policies.managed).each("PolicyName").cell)",
+            "Policies:  \(attached.cell)",
             "Inline:    \(AccessValue.list(policies.own).cell)",
             "Boundary:  \(user["PermissionsBoundary"]["PermissionsBoundaryArn"].cell)",
             "Groups:    \(AccessValue.list(groups).each("GroupName").cell)",

@@ -1,0 +1,155 @@
+"""What `rustfs-admin migrate` does with policies. conformance/check_minio_policies.py compares their meaning with a real MinIO."""
+
+import json
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+from support import migration
+from support.admin import ADMIN_BINARY, rustfs_admin
+from support.clients import make_client, make_user, raw
+from support.migration import VARIABLES, arguments, fill, migrate, policy
+from support.source import MINIO
+
+EXPORT = pathlib.Path(__file__).parent / "minio-iam"
+ANN = {"access_key": "ann", "secret_key": "ann-secret-1"}
+running_source, source = migration.running_source, migration.source
+BLOCK = "<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>"
+like_aws = pytest.mark.skipif(bool(MINIO), reason="the source must read policies as AWS does")
+
+
+@pytest.fixture
+def server(own_server):
+    return own_server.start()
+
+
+def export(tmp_path, **changes):
+    """The export without its service accounts, and with more entries in the files of these names."""
+    folder = shutil.copytree(EXPORT, tmp_path / "export")
+    (folder / "svcaccts.json").write_text("{}")
+    for name, entries in changes.items():
+        (folder / f"{name}.json").write_text(json.dumps(json.loads((folder / f"{name}.json").read_text()) | entries))
+    return folder
+
+
+def serve(source, **settings):
+    """Lets the source answer with these settings of a bucket, which moto would otherwise enforce."""
+    def fault(method, target, status, body):
+        name = target.partition("?")[2].rstrip("=")
+        return (200, settings[name].encode()) if name in settings else None
+    source.fault = fault
+
+
+def denial(bucket, action="s3:*", **more):
+    resources = [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"]
+    statement = {"Effect": "Deny", "Principal": "*", "Action": action, "Resource": resources, **more}
+    return json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+
+
+@like_aws
+def test_a_policy_that_denies_the_copy_comes_after_the_objects_and_settings(source, server):
+    fill(source, "tls-only", [("cat", b"meow")])
+    text = denial("tls-only", Condition={"Bool": {"aws:SecureTransport": "false"}})
+    serve(source, policy=text, publicAccessBlock=BLOCK)
+    assert migrate(source, server, "tls-only")["copied"] == 1
+    s3 = make_client(server)
+    assert json.loads(s3.get_bucket_policy(Bucket="tls-only")["Policy"]) == json.loads(text)
+    s3.delete_bucket_policy(Bucket="tls-only")
+    assert raw(server, "GET", "/tls-only/cat").body == b"meow"
+    assert s3.get_public_access_block(Bucket="tls-only")["PublicAccessBlockConfiguration"]["BlockPublicPolicy"]
+
+
+@like_aws
+def test_a_public_policy_arrives_beside_the_block_that_forbids_new_ones(source, server):
+    fill(source, "blocked", [("cat", b"meow")])
+    serve(source, policy=policy("blocked/*", Principal="*"), publicAccessBlock=BLOCK)
+    migrate(source, server, "blocked")
+    assert raw(server, "GET", "/blocked/cat", sign=False).status == 200
+    assert make_client(server).get_public_access_block(Bucket="blocked")["PublicAccessBlockConfiguration"]["BlockPublicPolicy"]
+
+
+@like_aws
+def test_users_are_locked_out_until_a_policy_that_denies_is_installed(source, server):
+    fill(source, "guarded", [("cat", b"meow"), ("dog", b"the held one")])
+    user = dict(zip(("access_key", "secret_key"), make_user(server, "reader", {"Action": "s3:*"})))
+    reached, release = source.hold(b"the held one")
+    holding = source.fault
+    serve(source, policy=denial("guarded", "s3:DeleteObject"))
+    serving = source.fault
+    source.fault = lambda *answer: holding(*answer) or serving(*answer)
+    with subprocess.Popen([ADMIN_BINARY, *arguments(source, server, "guarded")], env=VARIABLES, stdout=subprocess.DEVNULL) as run:
+        try:
+            assert reached.wait(120)
+        finally:
+            run.kill()
+            release.set()
+    assert raw(server, "GET", "/guarded", **user).status == 403
+
+    serve(source, policy=denial("guarded", Condition={"StringEquals": {"aws:NoSuchKey": "a"}}))
+    assert "stays locked" in migrate(source, server, "guarded", code=1)["failures"][0]["why"]
+    assert [raw(server, "GET", "/guarded/dog", **keys).status for keys in (user, {})] == [403, 200]
+
+    source.fault = serving
+    migrate(source, server, "guarded")
+    assert [raw(server, method, "/guarded/dog", **user).status for method in ("GET", "DELETE")] == [200, 403]
+
+
+@like_aws
+def test_a_key_of_a_user_is_not_locked_out_by_its_own_run(source, server):
+    fill(source, "by-a-user", [("cat", b"meow")])
+    serve(source, policy=denial("by-a-user", "s3:DeleteObject"))
+    keys = dict(zip(("RUSTFS_ACCESS_KEY", "RUSTFS_SECRET_KEY"), make_user(server, "mover", {"Action": "s3:*"})))
+    run = rustfs_admin(*arguments(source, server, "by-a-user"), environment=VARIABLES | keys)
+    assert (run.code, run.document["copied"]) == (0, 1), run
+
+
+@pytest.mark.parametrize("bucket, options, status", [
+    pytest.param("as-it-is", [], 403, marks=like_aws), ("by-option", ["--from-policies", "minio"], 200), ("by-owner", [], 200),
+])
+def test_the_bucket_policy_of_minio_denies_nothing_to_users(source, server, bucket, options, status):
+    fill(source, bucket, [("cat", b"meow")])
+    serve(source, policy=denial(bucket, "s3:GetObject"))
+    if bucket == "by-owner":
+        owner = b"<Owner><ID>02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4</ID></Owner>"
+        serving, listing = source.fault, (200, b"<ListAllMyBucketsResult>%s</ListAllMyBucketsResult>" % owner)
+        source.fault = lambda method, target, *answer: listing if target == "/" else serving(method, target, *answer)
+    migrate(source, server, bucket, *options)
+    assert raw(server, "GET", f"/{bucket}/cat").status == status
+
+
+def test_lost_rights_are_reported_with_an_exit_code_of_their_own(source, server, tmp_path):
+    fill(source, "lost", [])
+    report = migrate(source, server, "lost", "--minio-iam", export(tmp_path), code=3)
+    assert [(each["what"], "admin:ServerInfo" in each["why"]) for each in report["lost_rights"]] == [("policy diagnostics", True)]
+
+
+def test_a_disabled_group_takes_all_rights_from_its_members(source, server, tmp_path):
+    fill(source, "suspended", [])
+    folder = export(tmp_path, groups={"off": {"status": "disabled", "members": ["ann"]}})
+    migrate(source, server, "suspended", "--minio-iam", folder, code=3)
+    assert raw(server, "PUT", "/suspended/a", **ANN).status == 403
+    make_client(server, service="iam").delete_group_policy(GroupName="off", PolicyName="disabled")
+    assert raw(server, "PUT", "/suspended/a", **ANN).status == 200
+
+
+def test_policies_with_the_name_of_a_ready_made_one_are_told_apart_and_detached(source, server, tmp_path):
+    fill(source, "names", [])
+    migrate(source, server, "names", "--minio-iam", export(tmp_path), code=3)
+    iam = make_client(server, service="iam")
+
+    def admin(*words):
+        run = rustfs_admin(*words, "--endpoint", server.admin_url)
+        assert run.code == 0, run
+        return run.out
+
+    assert "Policies:  minio-writeonly\n" in admin("user", "info", "ann")
+    admin("policy", "detach", "minio-writeonly", "--user", "ann")
+    assert raw(server, "PUT", "/names/a", **ANN).status == 403
+
+    # An earlier release kept the name.
+    iam.create_policy(PolicyName="writeonly", PolicyDocument=policy("names/*"))
+    iam.attach_user_policy(UserName="ann", PolicyArn="arn:aws:iam::aws:policy/writeonly")
+    assert "Policies:  arn:aws:iam::aws:policy/writeonly\n" in admin("user", "info", "ann")
+    admin("policy", "detach", "writeonly", "--user", "ann")
+    assert iam.list_attached_user_policies(UserName="ann")["AttachedPolicies"] == []
