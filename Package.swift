@@ -247,7 +247,8 @@ let package = Package(
         .executableTarget(
             name: "rustfs-admin",
             dependencies: [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", "SavedFiles", "TextFormats", nioCore,
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "SavedFiles", "TextFormats",
+                "WebRequests", nioCore,
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
@@ -431,7 +432,7 @@ let package = Package(
         ),
         .testTarget(
             name: "MigrationTests",
-            dependencies: ["Metadata", "AccessPolicy", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
+            dependencies: ["AccessPolicy", "Metadata", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .testTarget(
             name: "WebRequestsTests",
             dependencies: [

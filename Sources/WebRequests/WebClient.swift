@@ -3,6 +3,7 @@ import NIOCore
 package import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import SavedFiles
 package import NameLookup
 
 /// Many requests to one service, with bodies of any size in both directions. Connections are used again.
@@ -39,9 +40,9 @@ package final class WebClient: Sendable {
         guard let authorityFile else { return configuration }
         do {
             configuration.trustRoots = .certificates(
-                try await NIOThreadPool.singleton.runIfActive { try NIOSSLCertificate.fromPEMFile(authorityFile) })
+                try await NIOThreadPool.singleton.runIfActive { try PEMFile.certificates(authorityFile) })
         } catch {
-            throw Failure(.other("no PEM certificates can be read from '\(authorityFile)'"), mayHaveArrived: false)
+            throw Failure(.other("the file of certificate authorities '\(authorityFile)' \(error)"), mayHaveArrived: false)
         }
         return configuration
     }

@@ -128,6 +128,8 @@ def test_the_policies_of_a_role_see_whose_session_it_is(trusting_server, provide
     assert error_of(lambda: put("ann", "ben/k"))[1] == error_of(lambda: put("ben", "ben/k"))[1] == "AccessDenied"
     root.delete_object(Bucket="homes", Key="ann/k")
     root.delete_bucket(Bucket="homes")
+    iam.delete_role_policy(RoleName="homes", PolicyName="p")
+    iam.delete_role(RoleName="homes")
 
 
 def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider, role):
@@ -146,8 +148,6 @@ def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider,
     deny("aws:FederatedProvider", answer["Provider"] + "x")
     assert s3.list_buckets()["Buckets"] == root.list_buckets()["Buckets"]
     iam.delete_role_policy(RoleName="gallery", PolicyName="p")
-    iam.delete_role_policy(RoleName="homes", PolicyName="p")
-    iam.delete_role(RoleName="homes")
 
 
 def test_the_sdk_of_minio_signs_in_with_or_without_a_role(trusting_server, provider, role):

@@ -45,7 +45,10 @@ struct ModuleTests {
             "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
             "OpenID", "S3API", "Telemetry", "TextFormats",
         ],
-        "rustfs-admin": ["Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", "SavedFiles", "TextFormats"],
+        "rustfs-admin": [
+            "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", "SavedFiles",
+            "TextFormats",
+        ],
         "RaftStorage": ["Checksum", "FileSystem", "Raft"],
         "PeerTransport": ["Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry"],
         "Backup": ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"],
