@@ -7,6 +7,11 @@ package struct ResourceTag: Hashable, Sendable {
         self.key = key
         self.value = value
     }
+
+    /// By their bytes. `==` takes strings for equal that only look the same.
+    package func isSame(as other: ResourceTag) -> Bool {
+        key.utf8.elementsEqual(other.key.utf8) && value.utf8.elementsEqual(other.value.utf8)
+    }
 }
 
 // MARK: - Requests
@@ -59,9 +64,12 @@ package struct SetBucketTagging: Hashable, Sendable {
     package var bucket: BucketReference
     /// Empty: it has none from now on.
     package var tags: [ResourceTag]
+    /// The tags that the caller saw: `.preconditionFailed` if the bucket has others by now. Nil: any.
+    package var expected: [ResourceTag]?
 
-    package init(bucket: BucketReference, tags: [ResourceTag]) {
+    package init(bucket: BucketReference, tags: [ResourceTag], expected: [ResourceTag]? = nil) {
         self.bucket = bucket
+        self.expected = expected
         self.tags = tags
     }
 }

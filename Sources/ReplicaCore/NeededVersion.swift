@@ -26,8 +26,9 @@ extension MetadataChange {
             request.parts.reduce(request.checksum?.algorithm.neededVersion ?? .first) {
                 max($0, $1.checksum?.algorithm.neededVersion ?? .first)
             }
+        case .setBucketTagging(let request): request.expected == nil ? .first : .swapsBucketTags
         case .deleteObject, .updateMetadata, .deleteBucket, .setBucketVersioning, .abortMultipartUpload, .setObjectTagging,
-            .setBucketTagging, .abandonBodies:
+            .abandonBodies:
             .first
         // With any document it is another type of operation, which is newer than some kinds of documents.
         case .createBucket(let request):

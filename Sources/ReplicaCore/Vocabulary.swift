@@ -77,6 +77,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     /// See `StoredFeature`.
     package static let moreChecksums = ClusterVersion(9)
     package static let widerPolicies = ClusterVersion(9)
+    /// A change of a bucket's tags may name the tags that it replaces.
+    package static let swapsBucketTags = ClusterVersion(9)
     /// What this build knows.
     package static let newest = ClusterVersion(9)
 

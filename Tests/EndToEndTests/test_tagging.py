@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import types
 import xml.etree.ElementTree
 
 import pytest
@@ -241,6 +242,18 @@ def test_s3_control_changes_single_tags(server, s3, bucket):
     assert error_of(lambda: control.tag({"one more": ""}))[:2] == (400, "InvalidTag")
     control.untag(*control.tags())
     assert error_of(lambda: s3.get_bucket_tagging(Bucket=bucket))[1] == "NoSuchTagSet"
+
+
+def test_tags_that_are_added_through_several_nodes_at_once_all_stay(own_cluster):
+    cluster = own_cluster()
+    cluster.start()
+    servers = [types.SimpleNamespace(s3_url=f"http://127.0.0.1:{node.s3_port}") for node in cluster.nodes]
+    make_client(servers[0]).create_bucket(Bucket="tagged")
+    controls = [Control(server, "tagged") for server in servers]
+    controls[0].tag({"first": ""})
+    with concurrent.futures.ThreadPoolExecutor(9) as pool:
+        list(pool.map(lambda number: controls[number % 3].tag({str(number): ""}), range(45)))
+    assert set(controls[1].tags()) == {"first", *map(str, range(45))}
 
 
 def test_what_s3_control_refuses(server, bucket):

@@ -120,6 +120,8 @@ private struct OperationDecoder: ~Escapable {
         case .setObjectACL: .setObjectACL(try readSetObjectACL())
         case .setBucketTagging:
             .setBucketTagging(SetBucketTagging(bucket: try readBucket(), tags: try readTags()))
+        case .swapBucketTagging:
+            .setBucketTagging(SetBucketTagging(bucket: try readBucket(), tags: try readTags(), expected: try readTags()))
         case .setBucketDocument: .setBucketDocument(try readSetBucketDocument())
         case .changeAccess: .changeAccess(try readChangeAccess())
         case .checkObject: .checkObject(try readCheckObject())

@@ -90,6 +90,7 @@ extension [UInt8] {
         case .setBucketTagging(let request):
             write(request.bucket)
             write(request.tags)
+            if let expected = request.expected { write(expected) }
         case .setBucketDocument(let request):
             write(request.bucket)
             append(request.kind.rawValue)

@@ -94,6 +94,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case setCursor = 22
     case renameObject = 23
     case putPartWithCRC64 = 24
+    case swapBucketTagging = 25
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -138,7 +139,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
         case .abortMultipartUpload: .abortMultipartUpload
         case .setObjectTagging: .setObjectTagging
         case .setObjectACL: .setObjectACL
-        case .setBucketTagging: .setBucketTagging
+        case .setBucketTagging(let request): request.expected == nil ? .setBucketTagging : .swapBucketTagging
         case .setBucketDocument: .setBucketDocument
         case .changeAccess: .changeAccess
         case .checkObject: .checkObject

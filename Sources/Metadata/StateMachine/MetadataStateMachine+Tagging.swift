@@ -73,6 +73,9 @@ extension MetadataStateMachine {
         try refuse(RecordLimits.violation(request.tags))
         let key = KeySchema.bucketTags(bucket.id)
         let old = try writer.read(key, in: KeySchema.system, BucketTagsRecord.decode)
+        if let expected = request.expected, !expected.elementsEqual(old?.record.tags ?? [], by: { $0.isSame(as: $1) }) {
+            throw .refused(.preconditionFailed, "the bucket has other tags")
+        }
 
         if !request.tags.isEmpty {
             writer.put(

@@ -39,19 +39,33 @@ extension S3Operations {
         return HTTPResponse(status: .noContent, headers: [:])
     }
 
-    /// Reads the newest tags, and writes what `change` makes of them. These are two steps: requests to this node take turns, but a
-    /// change that another node makes between the two is overwritten.
+    /// Writes what `change` makes of the newest tags, and begins again if somebody else has changed them in between.
     func changeBucketTags(
         _ request: S3Request, _ change: ([ResourceTag]) throws(S3Error) -> [ResourceTag]
     ) async throws(S3Error) {
         var newest = request
         newest.read = .linearizable
-        await bucketTagging.lock()
-        defer { bucketTagging.unlock() }
-        let old = try await bucketTags(newest)
-        let new = try change(old)
-        if !new.elementsEqual(old, by: { $0.isSame(as: $1) }) { try await setBucketTags(new, request) }
+        for _ in 0..<Self.tagChangeAttemptCountMax {
+            let old = try await bucketTags(newest)
+            var swap = SetBucketTagging(bucket: try request.bucketReference(), tags: try change(old), expected: old)
+            if swap.tags.elementsEqual(old, by: { $0.isSame(as: $1) }) { return }
+            let isMade = try await request.answering { () async throws(MetadataError) in
+                do throws(MetadataError) { try await engine.setBucketTagging(swap) } catch {
+                    if error.code == .preconditionFailed { return false }
+                    guard error == .olderMembers else { throw error }
+                    // They cannot compare. To refuse instead would stop Terraform, which worked with their release.
+                    swap.expected = nil
+                    try await engine.setBucketTagging(swap)
+                }
+                return true
+            }
+            if isMade { return }
+        }
+        throw S3Error("SlowDown", .serviceUnavailable, "Too many clients change the tags of this bucket at once.")
     }
+
+    /// In each round one of the clients succeeds, so this many can each add a tag at once: more than a bucket may have.
+    private static var tagChangeAttemptCountMax: Int { 64 }
 
     /// S3 Control takes the account of the resource's owner, or that of the caller.
     private func checkAccountOfResource(_ request: S3Request) throws(S3Error) {
@@ -59,13 +73,6 @@ extension S3Operations {
         guard [request.bucketOwner, request.identity.owner].contains(where: { AccountID(of: $0).text == named }) else {
             throw .accessDenied("x-amz-account-id is neither the caller's account nor that of the bucket's owner.")
         }
-    }
-}
-
-// Tags are compared by their bytes, as in `TagSet`.
-extension ResourceTag {
-    func isSame(as other: ResourceTag) -> Bool {
-        key.utf8.elementsEqual(other.key.utf8) && value.utf8.elementsEqual(other.value.utf8)
     }
 }
 

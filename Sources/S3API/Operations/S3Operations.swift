@@ -15,8 +15,6 @@ package final class S3Operations<Engine: MetadataEngine>: Sendable {
     let defaultOwnership: ObjectOwnership
     /// Nil: there are none.
     let notificationTargets: (any NotificationTargets)?
-    /// Held while the tags of a bucket are read, changed and written.
-    let bucketTagging = AsyncLock()
     package let listeners = EventListeners()
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.

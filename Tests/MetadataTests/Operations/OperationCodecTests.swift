@@ -92,6 +92,8 @@ import Testing
         .setCursor(SetCursor(name: "a", position: nil)),
         .setBucketTagging(SetBucketTagging(bucket: reference, tags: attributes.tags)),
         .setBucketTagging(SetBucketTagging(bucket: reference, tags: [])),
+        .setBucketTagging(SetBucketTagging(bucket: reference, tags: attributes.tags, expected: [])),
+        .setBucketTagging(SetBucketTagging(bucket: reference, tags: [], expected: attributes.tags)),
         .setBucketDocument(SetBucketDocument(bucket: reference, kind: .policy, bytes: [1, 2, 3])),
         .setBucketDocument(
             SetBucketDocument(

@@ -189,6 +189,23 @@ import Testing
         try harness.expectConsistent()
     }
 
+    @Test("A bucket's tags are swapped only for exactly those that were expected")
+    func swapping() throws {
+        func swap(_ expected: [ResourceTag], for tags: [ResourceTag]) -> MetadataChange {
+            .setBucketTagging(SetBucketTagging(bucket: Sample.reference("b", owner: nil), tags: tags, expected: expected))
+        }
+        let (composed, decomposed) = ([ResourceTag(key: "k", value: "\u{E9}")], [ResourceTag(key: "k", value: "e\u{301}")])
+        var harness = try Self.harness()
+        #expect(try harness.refusal(swap(composed, for: Self.tags)) == .preconditionFailed)
+        try harness.make(swap([], for: composed))
+        for wrong in [[], decomposed, composed + Self.other] {
+            #expect(try harness.refusal(swap(wrong, for: Self.tags)) == .preconditionFailed)
+        }
+        try harness.make(swap(composed, for: Self.tags))
+        #expect(try harness.tags(of: "b") == Self.tags)
+        try harness.expectConsistent()
+    }
+
     @Test("Tags of no bucket, and tags that cannot be read, are found by the check of the state")
     func checker() throws {
         var harness = try Self.harness()

@@ -31,6 +31,8 @@ struct NeededVersionTests {
         (.change(createBucket(with: .policy)), .accessControlLists),
         (.change(createBucket(with: .policy, .notification)), .changeFeed),
         (.change(rename), .renaming),
+        (.change(.setBucketTagging(SetBucketTagging(bucket: bucket, tags: []))), .first),
+        (.change(.setBucketTagging(SetBucketTagging(bucket: bucket, tags: [], expected: []))), .swapsBucketTags),
         (.batchOps([delete]), .first),
         (.batchOps([delete, rename]), .renaming),
         (.transaction([delete]), .changeFeed),

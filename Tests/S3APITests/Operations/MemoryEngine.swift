@@ -123,6 +123,9 @@ final class MemoryEngine: MetadataEngine {
     func setBucketTagging(_ request: SetBucketTagging) async throws(MetadataError) {
         try with { state throws(MetadataError) in
             _ = try state.bucket(request.bucket)
+            if let expected = request.expected, expected != state.buckets[request.bucket.name]?.tags {
+                throw MetadataError(.preconditionFailed, "the bucket has other tags")
+            }
             state.buckets[request.bucket.name]?.tags = request.tags
         }
     }
