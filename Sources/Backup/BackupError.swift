@@ -12,6 +12,8 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     case foreign(path: String, reason: String)
     /// It was made by a newer release.
     case unknownVersion(path: String, UInt32)
+    /// It was made at a cluster version that this release does not know.
+    case newerState(path: String, UInt32)
     /// Its metadata have another schema than this release's.
     case unknownSchema(path: String, UInt32)
     /// It ends too early.
@@ -57,7 +59,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     /// The file is at fault, and not the disk, the directory or the moment.
     package var isOfFile: Bool {
         switch self {
-        case .foreign, .unknownVersion, .unknownSchema, .cutShort, .damaged, .withoutBodies: true
+        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies: true
         case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
             .store, .stopped, .nowhereToUnpack:
             false
@@ -72,6 +74,9 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         case .unknownVersion(let path, let version):
             return
                 "\(path) has the format version \(version), and this release knows \(BackupFormat.version). Use the release that made it, or a newer one."
+        case .newerState(let path, let version):
+            return
+                "\(path) was made at cluster version \(version), and this release knows \(BackupFormat.stateVersionMax). Use the release that made it, or a newer one."
         case .unknownSchema(let path, let version):
             return
                 "\(path) has metadata of schema \(version), and this release knows \(KeySchema.schemaVersion). Use the release that made it."

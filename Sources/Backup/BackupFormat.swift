@@ -1,10 +1,14 @@
 import Checksum
 
-/// The layout of a backup file (`.snap`), version 1. Drawn and argued in docs/formats/backup.md, which a test compares with this.
+/// The layout of a backup file (`.snap`). Drawn and argued in docs/formats/backup.md, which a test compares with this.
 ///
 ///     header │ each store file, its CRC32C │ each body: head, content, blocks' checksums, their CRC32C │ end
 package enum BackupFormat {
-    package static let version: UInt32 = 1
+    package static let version: UInt32 = 2
+    /// The newest cluster version whose records this build reads, and so the version of a single node's state.
+    package static let stateVersionMax: UInt32 = 9
+    /// The newest state that is written as version 1. Readers of that version never look at the version of the state.
+    static let stateVersionMaxInVersion1: UInt32 = 8
     package static let headerMagic = Array("RFSMBKUP".utf8)
     package static let endMagic = Array("RFSMBKND".utf8)
     /// Magic, version, byte count: what stands at the beginning of each version.

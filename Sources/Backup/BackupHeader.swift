@@ -37,6 +37,8 @@ package struct BackupHeader: Hashable, Sendable {
     package var program: String
     /// Nil: a single node's (`engine_type: local`).
     package var cluster: Cluster?
+    /// In place of a cluster's version. 0: there is a cluster, or the file has format version 1, which does not tell.
+    private var singleNodeVersion: UInt32
     package var schemaVersion: UInt32
     /// The last operation that the state contains.
     package var index: UInt64
@@ -54,6 +56,7 @@ package struct BackupHeader: Hashable, Sendable {
         self.created = created
         self.program = program
         self.cluster = cluster
+        singleNodeVersion = cluster == nil ? BackupFormat.stateVersionMax : 0
         self.schemaVersion = schemaVersion
         self.index = index
         self.digest = digest
@@ -70,17 +73,22 @@ package struct BackupHeader: Hashable, Sendable {
     /// Bytes of the store's files.
     package var storeByteCount: UInt64 { files.reduce(0) { $0 + $1.byteCount } }
 
+    /// The cluster version whose records the state may have. A member of an older one could not read them.
+    package var stateVersion: UInt32 { cluster?.version ?? singleNodeVersion }
+
+    package var formatVersion: UInt32 { stateVersion > BackupFormat.stateVersionMaxInVersion1 ? BackupFormat.version : 1 }
+
     // MARK: Bytes
 
     package func encode() -> [UInt8] {
         var bytes = BackupFormat.headerMagic
-        bytes.appendLittleEndian(BackupFormat.version)
+        bytes.appendLittleEndian(formatVersion)
         bytes.appendLittleEndian(UInt32(0))
         bytes.appendLittleEndian(fileByteCount)
         bytes.appendLittleEndian(created)
         bytes.append(cluster == nil ? 0 : 1)
         bytes.appendLittleEndian(cluster?.id ?? 0)
-        bytes.appendLittleEndian(cluster?.version ?? 0)
+        bytes.appendLittleEndian(stateVersion)
         bytes.appendLittleEndian(cluster?.term ?? 0)
         bytes.appendLittleEndian(schemaVersion)
         bytes.appendLittleEndian(index)
@@ -115,10 +123,11 @@ package struct BackupHeader: Hashable, Sendable {
         let named = Cluster(
             id: try reader.readUInt64(span), version: try reader.readUInt32(span), term: try reader.readUInt64(span))
         // What is read is what would be written.
-        guard hasCluster || named == Cluster(id: 0, version: 0, term: 0) else {
+        guard hasCluster || named.id == 0 && named.term == 0 else {
             throw RecordDamage("header", "it names a cluster and says that there is none")
         }
         cluster = hasCluster ? named : nil
+        singleNodeVersion = hasCluster ? 0 : named.version
         schemaVersion = try reader.readUInt32(span)
         index = try reader.readUInt64(span)
         let low = try reader.readUInt64(span)
@@ -138,6 +147,7 @@ package struct BackupHeader: Hashable, Sendable {
         self.init(
             created: other.created, program: other.program, cluster: other.cluster, schemaVersion: other.schemaVersion,
             index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files)
+        singleNodeVersion = other.singleNodeVersion
     }
 
     private static func readFlag(_ reader: inout RecordReader, _ span: RawSpan) throws(RecordDamage) -> Bool {

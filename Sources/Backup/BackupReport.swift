@@ -40,7 +40,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         let header = file.header
         path = file.path
         id = file.end.id
-        formatVersion = BackupFormat.version
+        formatVersion = header.formatVersion
         bytes = header.fileByteCount
         created = Date(timeIntervalSince1970: Double(header.created) / 1000).formatted(.iso8601)
         program = header.program
@@ -68,7 +68,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     ///   - path: absolute, so that what is said of it can be understood elsewhere.
     ///   - isQuick: only its beginning and its end are read, not what is between.
     ///   - temporaryDirectory: where the file's store is unpacked meanwhile; nil: `TMPDIR` or /tmp, or else beside the file.
-    /// - Throws: `.foreign`, `.unknownVersion`, `.unknownSchema`, `.cutShort`, `.damaged`: the file is at fault; `.fileSystem`: it
+    /// - Throws: `.foreign`, `.unknownVersion`, `.newerState`, `.unknownSchema`, `.cutShort`, `.damaged`: the file is at fault; `.fileSystem`: it
     ///   cannot be read; `.nowhereToUnpack`.
     package init(
         inspecting path: String, isQuick: Bool, temporaryDirectory: String? = nil,

@@ -31,7 +31,7 @@ package struct OpenedBackup: Sendable {
 
     /// Blocks.
     ///
-    /// - Throws: `.foreign`, `.unknownVersion`, `.unknownSchema`, `.cutShort`, `.damaged`, `.fileSystem`.
+    /// - Throws: `.foreign`, `.unknownVersion`, `.newerState`, `.unknownSchema`, `.cutShort`, `.damaged`, `.fileSystem`.
     package init(opening path: String, fileSystem: any FileSystem) throws(BackupError) {
         self.path = path
         let (file, byteCount, head, tail) = try BackupError.files { () throws(FileSystemError) in
@@ -118,10 +118,13 @@ package struct OpenedBackup: Sendable {
     ) throws(BackupError) -> BackupHeader {
         let bytes = try readHeader(file, headerByteCount, of: fileByteCount, path)
         let version = head.uint32(at: 8)
-        guard version == BackupFormat.version else { throw .unknownVersion(path: path, version) }
-        do throws(RecordDamage) { return try BackupHeader(decoding: bytes) } catch {
+        guard (1...BackupFormat.version).contains(version) else { throw .unknownVersion(path: path, version) }
+        let header: BackupHeader
+        do throws(RecordDamage) { header = try BackupHeader(decoding: bytes) } catch {
             throw .damaged(path: path, reason: "\(error)")
         }
+        guard header.stateVersion <= BackupFormat.stateVersionMax else { throw .newerState(path: path, header.stateVersion) }
+        return header
     }
 
     /// The checksum is compared before anything of it is believed.

@@ -65,7 +65,7 @@ extension MetadataError {
     init(_ error: BackupError) {
         let code: Code =
             switch error {
-            case .foreign, .unknownVersion, .unknownSchema, .cutShort, .damaged, .withoutBodies: .unusableSnapshot
+            case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies: .unusableSnapshot
             case .badPath, .exists, .notEmpty: .invalidArgument
             case .busy: .busy
             case .inUse: .inUse

@@ -71,7 +71,8 @@ struct SnapshotRequests: SnapshotAdministration {
         case .busy: (.conflict, "Busy")
         case .stopped: (.serviceUnavailable, "Stopping")
         case .spaceMissing: (.insufficientStorage, "NoSpace")
-        case .foreign, .unknownVersion, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies, .notEmpty,
+        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
+            .notEmpty,
             .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store:
             (.internalServerError, "Failed")
         }

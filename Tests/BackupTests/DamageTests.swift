@@ -143,11 +143,19 @@ struct DamageTests {
         let path = try await bed.makeSmallFile()
         let bytes = try bed.bytes(of: path)
         var crafted = CraftedBackup(bytes)
-        crafted.replace(8, with: UInt32(2))
+        crafted.replace(8, with: UInt32(3))
         crafted.seal()
         try bed.write(crafted.bytes, to: path)
-        guard case .unknownVersion(_, 2)? = await failure({ () throws(BackupError) in try verify(path) }) else {
+        guard case .unknownVersion(_, 3)? = await failure({ () throws(BackupError) in try verify(path) }) else {
             Issue.record("the version was not noticed")
+            return
+        }
+        crafted = CraftedBackup(bytes)
+        crafted.replace(CraftedBackup.schemaOffset - 8 - 4, with: UInt32(98))
+        crafted.seal()
+        try bed.write(crafted.bytes, to: path)
+        guard case .newerState(_, 98)? = await failure({ () throws(BackupError) in try verify(path) }) else {
+            Issue.record("the cluster version was not noticed")
             return
         }
         crafted = CraftedBackup(bytes)

@@ -2,6 +2,7 @@ import Backup
 import FileSystem
 import KeyValueStore
 import Metadata
+import ReplicaCore
 import Testing
 
 @Suite("The format of a backup file")
@@ -48,6 +49,15 @@ struct FormatTests {
             })
     }
 
+    @Test("Only a state that releases of cluster version 8 can read has their format version")
+    func formatVersions() {
+        #expect(BackupFormat.stateVersionMax == ClusterVersion.newest.rawValue)
+        let clusters = [
+            BackupHeader.Cluster(id: 9, version: 8, term: 1), BackupHeader.Cluster(id: 9, version: 9, term: 1), nil,
+        ]
+        #expect(clusters.map { header(cluster: $0, files: [("CURRENT", 12)]).encode()[8] } == [1, 2, 2])
+    }
+
     @Test("A header is read as it was written", arguments: [nil, BackupHeader.Cluster(id: 9, version: 1, term: 10)])
     func roundTrip(cluster: BackupHeader.Cluster?) throws {
         let header = header(cluster: cluster, files: [("000001.sst", 11), ("CURRENT", 12)])
@@ -72,7 +82,7 @@ struct FormatTests {
     }
 
     /// The story: found by script/fuzz. Such a header was read as a single node's, and would have been written with other bytes.
-    @Test("A header that says that there is no cluster, and names one, is refused", arguments: [33, 41, 45])
+    @Test("A header that says that there is no cluster, and names one, is refused", arguments: [33, 45])
     func clusterOfSingleNode(offset: Int) {
         var bytes = header(cluster: nil, files: [("CURRENT", 12)]).encode()
         bytes[offset] = 1

@@ -389,6 +389,13 @@ def test_a_cluster_that_is_younger_than_the_file_is_refused(own_cluster, shared)
     assert "rustfs-metadata restore" in message
 
 
+def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_cluster, shared):
+    mixed = own_cluster()
+    mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
+    mixed.start()
+    assert "this restore needs version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
+
+
 def test_two_administrators_at_once(shared):
     """At most one of them restores at a time; each is told what has become of his."""
     results, threads = {}, []

@@ -40,8 +40,8 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
     case file(BackupError)
     /// Another one is being restored by this node.
     case busy(path: String)
-    /// A member runs a release that does not know how.
-    case version(UInt32)
+    /// A member runs a release that does not know how, or that could not read the file's records.
+    case version(UInt32, needed: UInt32)
     /// The file was made of a state that is further than this log.
     case younger(path: String, index: UInt64, applied: UInt64)
     /// So many bodies that the file names are neither in it nor on a quorum of the members.
@@ -56,9 +56,9 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .file(let error): return error.description
         case .busy(let path): return "\(path) is being restored by this node. Wait until that is done."
-        case .version(let version):
+        case .version(let version, let needed):
             return
-                "the cluster works by the rules of version \(version), and a restore needs version \(ClusterVersion.restores). Upgrade all members, and remove a limit of cluster_version_max."
+                "the cluster works by the rules of version \(version), and this restore needs version \(needed). Upgrade all members, and remove a limit of cluster_version_max."
         case .younger(let path, let index, let applied):
             return
                 "\(path) contains the log up to entry \(index), and this cluster's log is at \(applied) only: new versions would be taken for older ones. Make a new cluster of the file with `rustfs-metadata restore`."

@@ -133,7 +133,8 @@ package final class SnapshotRestorer: Sendable {
             progress.byteCount = file.header.fileByteCount
         }
         let status = await node.status()
-        guard ClusterVersion(status.version) >= .restores else { throw .version(status.version) }
+        let needed = max(ClusterVersion.restores.rawValue, file.header.stateVersion)
+        guard status.version >= needed else { throw .version(status.version, needed: needed) }
         guard file.header.index <= status.applied.index else {
             throw .younger(path: path, index: file.header.index, applied: status.applied.index)
         }
