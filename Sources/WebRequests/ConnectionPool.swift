@@ -42,7 +42,7 @@ final class ConnectionPool: Sendable {
             return channel.eventLoop.makeCompletedFuture {
                 let pipeline = channel.pipeline.syncOperations
                 let decoder = try pipeline.handler(type: ByteToMessageHandler<HTTPResponseDecoder>.self)
-                try pipeline.addHandler(AnswerOrderGuard(), position: .after(decoder))
+                try pipeline.addHandlers([AnswerOrderGuard(), RefusedUploadGuard()], position: .after(decoder))
             }
         }
         self.ipAddress = ipAddress

@@ -89,7 +89,9 @@ extension WebClient {
                 try await download.give(
                     .head(HTTPResponseHead(version: response.version, status: response.status, headers: response.headers)))
                 for try await bytes in response.body { try await download.give(.body(bytes)) }
-            } catch { failure = WebFailure(error, hasConnected: true) }
+            } catch {
+                if !(error is RefusedUploadGuard.End) { failure = WebFailure(error, hasConnected: true) }
+            }
             upload.end(failure)
             download.end(failure)
         }
