@@ -15,7 +15,7 @@ extension Parameters {
         case any = "[\\u0009\\u000A\\u000D\\u0020-\\uFFFF]*"
         case name = "[\\w+=,.@-]+"
         case externalID = "[\\w+=,.@:/-]*"
-        case accessKeyID = "[\\w.-]+"
+        case accessKeyID = "[\\w+.@-]+"
         case printable = "[!-~]+"
         case path = "(/)|(/[!-~]+/)"
         case pathPrefix = "/[!-~]*"
@@ -64,7 +64,7 @@ extension Parameters.Characters {
         case .any: return value.unicodeScalars.allSatisfy { $0.isInXML }
         case .name: return all("+=,.@-")
         case .externalID: return all("+=,.@:/-")
-        case .accessKeyID: return all(".-")
+        case .accessKeyID: return all("+.@-")
         case .printable: return isPrintable
         case .path: return isPrintable && value.hasPrefix("/") && value.hasSuffix("/")
         case .pathPrefix: return isPrintable && value.hasPrefix("/")

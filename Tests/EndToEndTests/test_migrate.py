@@ -181,8 +181,8 @@ def test_rights_that_the_source_has_taken_back_are_reported(source, server, tmp_
     edit(export, file, lambda entries: entries.pop(entry))
     edit(export, "users", lambda users: users.pop("ben"))
     report = migrate(source, server, bucket, "--minio-iam", export, code=1)
-    assert "user ann" in failures(report)
-    assert {"user ben", f"{bucket}?policy"} <= {each["what"] for each in report["remarks"]}
+    assert {"user ann", f"{bucket}?policy"} <= set(failures(report))
+    assert "user ben" in {each["what"] for each in report["remarks"]}
 
 
 def test_the_page_of_a_proxy_does_not_pass_for_a_bucket_without_versions(source, server):

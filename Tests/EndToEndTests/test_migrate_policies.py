@@ -124,6 +124,40 @@ def test_lost_rights_are_reported_with_an_exit_code_of_their_own(source, server,
     assert [(each["what"], "admin:ServerInfo" in each["why"]) for each in report["lost_rights"]] == [("policy diagnostics", True)]
 
 
+@like_aws
+def test_a_bucket_whose_policy_cannot_be_read_is_locked(source, server):
+    fill(source, "unread", [("cat", b"meow")])
+    user = dict(zip(("access_key", "secret_key"), make_user(server, "reader", {"Action": "s3:*"})))
+    source.fault = lambda method, target, *_: (403, b"<Error><Code>AccessDenied</Code></Error>") if "?policy" in target else None
+    assert migrate(source, server, "unread", code=1)["copied"] == 1
+    assert raw(server, "GET", "/unread/cat", **user).status == 403
+    source.fault = None
+    migrate(source, server, "unread")
+    assert raw(server, "GET", "/unread/cat", **user).status == 200
+
+
+def test_a_bucket_that_is_no_longer_public_at_the_source_is_a_failure(source, server):
+    fill(source, "closed", [("cat", b"meow")])
+    serve(source, policy=policy("closed/*", Principal="*"))
+    assert "mc anonymous" in str(migrate(source, server, "closed", "--from-policies", "minio")["remarks"])
+    source.fault = None
+    assert "public here" in migrate(source, server, "closed", code=1)["failures"][0]["why"]
+
+
+def test_a_user_with_an_address_for_a_name_and_a_large_policy_arrives_whole(source, server, tmp_path):
+    fill(source, "team-399", [("cat", b"meow")])
+    name, teams = "ann+x@example.com", [f"arn:aws:s3:::team-{number}/*" for number in range(400)]
+    statements = [{"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]},
+                  {"Effect": "Deny", "Action": ["s3:PutObject"], "Resource": teams}]
+    folder = export(
+        tmp_path, users={name: {"secretKey": "long-secret-1", "status": "enabled"}}, user_mappings={name: {"policy": "teams"}},
+        policies={"teams": {"Version": "2012-10-17", "Statement": statements}})
+    assert "teams.part2" in str(migrate(source, server, "team-399", "--minio-iam", folder, code=3)["remarks"])
+    make_client(server).create_bucket(Bucket="team-0")
+    requests = [("GET", "/team-399/cat"), ("PUT", "/team-399/new"), ("PUT", "/team-0/new")]
+    assert [raw(server, *each, access_key=name, secret_key="long-secret-1").status for each in requests] == [200, 403, 403]
+
+
 def test_a_disabled_group_takes_all_rights_from_its_members(source, server, tmp_path):
     fill(source, "suspended", [])
     folder = export(tmp_path, groups={"off": {"status": "disabled", "members": ["ann"]}})

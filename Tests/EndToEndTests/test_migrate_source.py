@@ -81,7 +81,7 @@ def test_throttling_is_waited_out_at_every_step(source, server, s3):
     fill(source, "throttled", [("k", b"bytes")])
     refusals = {
         "?versioning": [(400, error("Throttling"))],
-        "list-type": [(503, error("SlowDown"))] * 5,
+        "list-type": [(200, b"<ListBucketResult><Contents><Ke")] + [(503, error("SlowDown"))] * 4,
         "HEAD /throttled/k": [(429, b"")],
         "/k?tagging": [(400, error("RequestTimeout"))],
         "GET /throttled/k ": [(503, error("SlowDown"), {"retry-after": "1"})],

@@ -61,6 +61,16 @@ struct MinIOPolicyTests {
         #expect(try Subject(everything, statement("Deny", "*", pattern)).allows(.putBucketPolicy, "data") != isCovered)
     }
 
+    @Test("A ? is one byte in MinIO, and a Bool is compared as text")
+    func spellings() throws {
+        let (allowed, denied) = (statement("Allow", "GetObject", "data/?"), statement("Deny", "GetObject", "data/??"))
+        for subject in [try Subject(allowed), try Subject(everything, denied)] {
+            #expect(!subject.allows(.getObject, "data/é") && subject.loses("a ? in its key"))
+        }
+        let capitals = try Subject(statement("Allow", "*", "*", condition("Bool", "aws:SecureTransport", #""False""#)))
+        #expect(!capitals.allows(.getObject, "data/k", [.secureTransport: .flag(false)]))
+    }
+
     @Test("A pattern for buckets does not spread to objects")
     func objects() throws {
         let allowed = try Subject(statement("Allow", "*", "*a/"))

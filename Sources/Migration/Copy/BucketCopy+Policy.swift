@@ -32,7 +32,12 @@ extension BucketCopy {
         await log.attempt(what) {
             let present = try await target.setting("policy", of: bucket)
             let isLocked = present?.text.contains("\"\(Self.lockID)\"") == true
-            let wanted = try await wantedPolicy(of: bucket, dialect: dialect)
+            // A policy that cannot be read may deny anything.
+            needsLock = present == nil && !isInUse && dialect != .minio
+            let theirs = try await source.setting("policy", of: bucket)
+            let dialect = if theirs == nil || dialect != nil { dialect } else { try await dialectOfSource(bucket) }
+            needsLock = false
+            let wanted = try theirs.flatMap { try wantedPolicy($0, of: bucket, dialect: dialect) }
             if let wanted, isLocked || present == nil && !isInUse {
                 pending = PendingPolicy(document: wanted.document)
                 needsLock = !isLocked && wanted.deniesUsers
@@ -43,11 +48,17 @@ extension BucketCopy {
                 log.remark(what, "it differs from what is here, which stays")
             } else if isLocked {
                 try await target.send(.init(method: .DELETE, bucket: bucket, query: ["policy": ""]))
+            } else if let present, !isInUse, PolicyText.isPublic(present) {
+                throw MigrationError(
+                    "the bucket is public here and not at the source: delete its policy here, if that is right")
             } else if present != nil {
                 log.remark(what, "it is only here, and stays")
             }
         }
-        if needsLock { try await retrying { try await lock(bucket) } }
+        if needsLock {
+            try await retrying { try await lock(bucket) }
+            if pending == nil { log.remark(what, "the bucket stays locked for users until a run can read its policy") }
+        }
         return pending
     }
 
@@ -90,25 +101,28 @@ extension BucketCopy {
     }
 
     private func wantedPolicy(
-        of bucket: String, dialect: PolicyDialect?
-    ) async throws -> (document: [UInt8], deniesUsers: Bool)? {
-        guard let theirs = try await source.setting("policy", of: bucket) else { return nil }
-        let dialect = if let dialect { dialect } else { try await dialectOfSource() }
+        _ theirs: [UInt8], of bucket: String, dialect: PolicyDialect?
+    ) throws -> (document: [UInt8], deniesUsers: Bool)? {
         guard dialect == .minio else { return (theirs, PolicyText.hasDeny(theirs)) }
         let translated = try MinIOPolicy(json: theirs).translated(forBucket: bucket)
         log.note(translated, of: "\(bucket)?policy")
+        if let document = translated.document, PolicyText.isPublic(Array(document.utf8)) {
+            log.remark(
+                "\(bucket)?policy",
+                "`mc anonymous set none` does not recognize the translation: close the bucket by deleting its policy")
+        }
         return translated.document.map { (Array($0.utf8), false) }
     }
 
     /// A proxy may replace the header `Server`, but it leaves the list of buckets alone.
-    private func dialectOfSource() async throws -> PolicyDialect {
+    private func dialectOfSource(_ bucket: String) async throws -> PolicyDialect {
         do {
             let (headers, body) = try await source.send(.init())
             let owner = try XMLReader.read(body).child("Owner")?.value("ID")
             return headers.first(name: "server")?.hasPrefix("MinIO") == true || owner == Self.minIOOwnerID ? .minio : .aws
         } catch let error as MigrationError where error.status == 403 {
-            // MinIO answers that request for every key that may list some bucket.
-            return .aws
+            let headers = try await source.send(.init(bucket: bucket, query: ["policy": ""])).headers
+            return headers.first(name: "server")?.hasPrefix("MinIO") == true ? .minio : .aws
         }
     }
 

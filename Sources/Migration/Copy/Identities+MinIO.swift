@@ -41,19 +41,33 @@ extension Identities {
             for member in group["members"] as? [String] ?? [] { users[member]?.groups.insert(name) }
         }
         var originals: [String: MinIOPolicy] = [:]
-        for (name, fields) in try file("policies").sorted(by: { $0.key < $1.key }) {
+        // The names that stand here for each translated policy: none if it says nothing, and several if it has become too large.
+        var names: [String: [String]] = [:]
+        let exported = try file("policies")
+        for (name, fields) in exported.sorted(by: { $0.key < $1.key }) {
             guard used.contains(name) || !Self.builtInPolicies.contains(name) else { continue }
             do {
                 let original = try MinIOPolicy(json: Array(try JSONSerialization.data(withJSONObject: fields)))
                 let translated = try original.translated()
                 log.note(translated, of: "policy \(name)")
-                (originals[name], policies[name]) = (original, translated.document)
+                let parts = translated.parts.indices.map { $0 == 0 ? name : "\(name).part\($0 + 1)" }
+                if let taken = parts.dropFirst().first(where: { exported[$0] != nil }) {
+                    throw MigrationError("it must be split, and there is a policy \(taken) already")
+                }
+                if parts.count > 1 {
+                    log.remark("policy \(name)", "it is split for its size: \(parts.joined(separator: ", "))")
+                }
+                (originals[name], names[name]) = (original, parts)
+                for (part, document) in zip(parts, translated.parts) { policies[part] = document }
             } catch { log.fail("policy \(name)", "\(error)") }
         }
-        // These say nothing here. A policy that could not be translated stays attached, and keeps its holders from being copied.
-        let empty = Set(originals.keys).subtracting(policies.keys)
-        for name in Array(users.keys) { users[name]?.policies.subtract(empty) }
-        for name in Array(groups.keys) { groups[name]?.policies.subtract(empty) }
+        // A policy that could not be translated stays attached, and keeps its holders from being copied.
+        func renaming(_ identity: Identity) -> Identity {
+            var identity = identity
+            identity.policies = Set(identity.policies.flatMap { names[$0] ?? [$0] })
+            return identity
+        }
+        (users, groups) = (users.mapValues(renaming), groups.mapValues(renaming))
         if !users.isEmpty {
             log.remark(
                 "users",

@@ -191,7 +191,13 @@ package struct Identities: Sendable {
                 // IAM's API gives no keys, so those here were made by hand.
                 let surplus = Set(keys.compactMap { $0.value("AccessKeyId") }).subtracting(user.keys.map(\.id))
                 guard here.users[name]?.isPart(of: user) != false, user.keys.isEmpty || surplus.isEmpty else {
-                    throw MigrationError("it has rights or keys here that it does not have at the source, which stay")
+                    let ours = here.users[name] ?? user
+                    let names =
+                        ours.policies.subtracting(user.policies).map { "policy \($0)" }
+                        + ours.groups.subtracting(user.groups).map { "group \($0)" }
+                        + (user.keys.isEmpty ? [] : surplus.map { "key \($0)" })
+                    let which = names.isEmpty ? "inline policies or a boundary" : names.sorted().joined(separator: ", ")
+                    throw MigrationError("it has rights or keys here that it does not have at the source, which stay: \(which)")
                 }
                 log.count { $0.users += 1 }
             }

@@ -12,6 +12,16 @@ enum PolicyText {
         return (try? JSONSerialization.jsonObject(with: Data(text.utf8))).map(content) ?? text
     }
 
+    /// Whether it allows something to the principal `*`, under whatever conditions.
+    static func isPublic(_ document: [UInt8]) -> Bool {
+        let written = (try? JSONSerialization.jsonObject(with: Data(document)) as? [String: Any])?["Statement"] ?? []
+        return (written as? [Any] ?? [written]).contains { statement in
+            guard let fields = statement as? [String: Any], fields["Effect"] as? String == "Allow" else { return false }
+            let named = (fields["Principal"] as? [String: Any])?["AWS"] ?? fields["Principal"]
+            return named as? String == "*" || (named as? [String])?.contains("*") == true
+        }
+    }
+
     /// True also if it cannot be read.
     static func hasDeny(_ document: [UInt8]) -> Bool {
         guard let fields = try? JSONSerialization.jsonObject(with: Data(document)) as? [String: Any],

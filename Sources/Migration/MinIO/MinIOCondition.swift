@@ -73,6 +73,8 @@ struct MinIOCondition: Sendable {
             return .untranslatable
         }
         if Self.neverMissingKeys.contains(key), kind != .text { return .untranslatable }
+        // MinIO's `?` stands for one byte, and ours for one character.
+        if operation.hasSuffix("Like"), values.contains(where: { $0.contains("?") }) { return .untranslatable }
         switch source(for: right, isAllow: isAllow, hasUser: hasUser) {
         case .unknown: return .untranslatable
         case .nothing: return holdsWithoutValue ? .holdsIf([]) : .never
@@ -84,6 +86,8 @@ struct MinIOCondition: Sendable {
             return .holdsIf([Translated(operation: "\(qualifier):\(operation)", key: key, values: values)])
         case .key(let key, let kinds, let isOptional):
             guard kind == .null || kinds.contains(kind) else { return .untranslatable }
+            // MinIO accepts `False` and `0`, but compares them as text with `false`.
+            if kind == .flag, values.isDisjoint(with: ["true", "false"]) { return .never }
             var ours = Translated(operation: operation, key: key, values: values)
             // Here a missing key fulfils just the negated operators.
             if kind == .null || !isOptional || holdsWithoutValue == isNegated { return .holdsIf([ours]) }

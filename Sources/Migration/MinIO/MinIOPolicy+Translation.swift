@@ -4,6 +4,8 @@ import Foundation
 package struct TranslatedPolicy: Sendable {
     /// Nil: it neither allows nor denies anything here.
     package var document: String?
+    /// The same statements in documents that are small enough for IAM; just `document` if that is.
+    package var parts: [String] = []
     /// What the original allowed and this does not.
     package var losses: [String] = []
     /// What its owner should know besides.
@@ -35,6 +37,9 @@ private struct Translation {
         var conditions: Set<MinIOCondition.Translated>
     }
 
+    /// Of a managed policy.
+    private static let documentByteCountMax = 10_240
+
     private let bucket: String?
     private var statements: [Statement] = []
     private var result = TranslatedPolicy()
@@ -59,9 +64,10 @@ private struct Translation {
         let isNot = original.resources.isEmpty
         let resources = MinIOResources(
             isNot ? original.notResources : original.resources, bucket: bucket, mayMatchMore: original.isAllow == isNot)
-        if resources.hasUnknownVariable {
+        if resources.hasUnknownVariable || resources.hasByteWildcard {
+            let cause = resources.hasUnknownVariable ? "a variable" : "a ? in its key"
             let effect = original.isAllow ? "allows less" : "denies more"
-            result.losses.append("\(name) \(effect) here: a resource has a variable that cannot be translated")
+            result.losses.append("\(name) \(effect) here: a resource has \(cause) that cannot be translated")
         }
         if !resources.areExactByBucket, rights.contains(where: { $0.subject == .objectByBucket }) {
             result.losses.append(
@@ -135,6 +141,9 @@ private struct Translation {
                 losses.append(
                     "denies listing versions here, which MinIO still allows to whoever has the other of its two actions")
             }
+            if original.covers("ListBucket"), !original.covers("ListenBucketNotification") {
+                losses.append("denies listening for events here, because it denies listing")
+            }
             if bucket != nil, original.covers("DeleteObjectVersion"), !original.covers("DeleteObject") {
                 losses.append("denies deleting versions here, which MinIO does not deny to anonymous requests")
             }
@@ -147,7 +156,8 @@ private struct Translation {
         ]
         let foreign = original.actions.filter { !$0.hasPrefix("s3:") || own.contains($0) }.sorted()
         if !foreign.isEmpty {
-            losses.append("allows actions that only MinIO has: \(foreign.joined(separator: ", "))")
+            let advice = foreign.contains("admin:*") ? "; attach the policy `admin` to administrators" : ""
+            losses.append("allows actions that only MinIO has: \(foreign.joined(separator: ", "))\(advice)")
         } else if original.actions.isEmpty, bucket == nil, !original.notActions.contains("admin:*") {
             losses.append("allows MinIO's administration by NotAction, and only actions of S3 here")
         }
@@ -195,11 +205,30 @@ private struct Translation {
                 "ListBuckets is refused here without s3:ListAllMyBuckets, where MinIO lists the buckets that the user may read")
         }
         if joined.isEmpty { return result }
+        (result.document, result.parts) = (try document(of: joined), try parts(of: joined))
+        return result
+    }
+
+    private func document(of statements: [Statement]) throws -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let document = PolicyValue.fields(["Version": .text("2012-10-17"), "Statement": .list(joined.map(value))])
-        result.document = Array(try encoder.encode(document)).text
-        return result
+        let document = PolicyValue.fields(["Version": .text("2012-10-17"), "Statement": .list(statements.map(value))])
+        return Array(try encoder.encode(document)).text
+    }
+
+    /// Halves the statements, or the resources of a single one, until each document fits.
+    private func parts(of statements: [Statement]) throws -> [String] {
+        let whole = try document(of: statements)
+        guard whole.utf8.count > Self.documentByteCountMax else { return [whole] }
+        var halves = [Array(statements[..<(statements.count / 2)]), Array(statements[(statements.count / 2)...])]
+        if statements.count == 1 {
+            let resources = statements[0].resources.sorted()
+            guard resources.count > 1, !statements[0].isNotResource else { return [whole] }
+            halves = [statements, statements]
+            halves[0][0].resources = Set(resources[..<(resources.count / 2)])
+            halves[1][0].resources = Set(resources[(resources.count / 2)...])
+        }
+        return try halves.flatMap(parts)
     }
 
     private var losesFilteredListOfBuckets: Bool {

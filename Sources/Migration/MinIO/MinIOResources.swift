@@ -14,6 +14,8 @@ struct MinIOResources {
     private let bucket: String?
     private let mayMatchMore: Bool
     private(set) var hasUnknownVariable = false
+    /// A `?` may stand in a key. MinIO's matches one byte there, and ours one character.
+    private(set) var hasByteWildcard = false
 
     /// - Parameter mayMatchMore: the safe side, where a pattern cannot be kept exactly.
     init(_ resources: [String], bucket: String?, mayMatchMore: Bool) {
@@ -21,10 +23,16 @@ struct MinIOResources {
         // Other ARNs name what is not in S3, such as keys of its KMS.
         for resource in resources where resource == "*" || resource.hasPrefix(Self.prefix) {
             let written = resource == "*" ? resource : String(resource.dropFirst(Self.prefix.count))
-            let pattern = Self.replacingVariables(in: written, hasUser: bucket == nil)
+            var pattern = Self.replacingVariables(in: written, hasUser: bucket == nil)
             if pattern.contains(Self.unknown) {
                 hasUnknownVariable = true
                 guard mayMatchMore else { continue }
+            }
+            let keyStart = pattern.firstIndex { $0 == "/" || $0 == "*" } ?? pattern.endIndex
+            if pattern[keyStart...].contains("?") {
+                hasByteWildcard = true
+                guard mayMatchMore else { continue }
+                pattern = String(pattern[..<keyStart] + pattern[keyStart...].replacing(#/\?+/#, with: "?*"))
             }
             patterns.append(pattern)
         }

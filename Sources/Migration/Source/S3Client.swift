@@ -109,12 +109,15 @@ package struct S3Client: Sendable {
 
     /// - Parameter root: what another server says with the status 200 must not pass for an empty list.
     func document(_ root: String, _ request: Request) async throws -> XMLElement {
-        let bytes = try await send(request).body
-        // Off the event loop of a server's request.
-        guard let document = await Task.detached(operation: { try? XMLReader.read(bytes) }).value, document.name == root else {
-            throw MigrationError("the answer is no \(root)")
+        try await repeating(request) {
+            let bytes = try await collect(try await openOnce(request, content: nil).body)
+            // Off the event loop of a server's request.
+            let document = await Task.detached(operation: { try? XMLReader.read(bytes) }).value
+            if let document, document.name == root { return document }
+            // An answer without a length may have been cut off.
+            let isCut = document == nil && Array(bytes.prefix(256)).text.contains("<\(root)")
+            throw MigrationError("the answer is no \(root)", kind: isCut ? .unreachable : .unusable)
         }
-        return document
     }
 
     private func collect(_ body: Body) async throws -> [UInt8] {
