@@ -15,7 +15,9 @@ extension Statement {
     fileprivate func newerThanVersion8(in kind: Policy.Kind) -> String? {
         if kind == .identity, let id, !id.utf8.allSatisfy({ $0.isLetterOrDigit }) { return "the Sid \(id)" }
         if let name = actionNames.first(where: Self.isNew(action:)) { return "the action \(name)" }
-        for key in keys {
+        var rest = self
+        rest.conditions.removeAll(where: \.isWithoutSecondFactor)
+        for key in rest.keys {
             switch key {
             case .known: continue
             case .absent: return "a condition key that is always absent here"
@@ -52,5 +54,13 @@ extension Statement {
             return kind != .roleTrust || actions.contains(.assumeRole) || !(host.contains(".") || host == "saml")
         default: return false
         }
+    }
+}
+
+extension Condition {
+    /// `BoolIfExists` with `aws:MultiFactorAuthPresent` false, which holds whether the key is false or absent.
+    fileprivate var isWithoutSecondFactor: Bool {
+        guard case .flags([false]) = test else { return false }
+        return ifExists && quantifier == nil && key == .asked(ContextKey(.multiFactorAuthPresent))
     }
 }

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// What an identity policy may have, as on AWS, although it is probably a mistake.
 extension Policy {
     private static let warningCountMax = 10
@@ -10,12 +12,17 @@ extension Policy {
         for (place, statement) in statements.enumerated() {
             let start = "Statement \(place + 1):"
             if let key = statement.claim(ofNoneOf: issuers) {
-                warnings.append("\(start) no session has \(key.text.printable), because no such OpenID provider is configured.")
+                warnings.append("\(start) no session has \(key.text.inASCII), because no such OpenID provider is configured.")
+            }
+            for action in statement.misplacedActions {
+                let form =
+                    action.subject == .bucket ? "a bucket, such as arn:aws:s3:::name" : "objects, such as arn:aws:s3:::name/*"
+                warnings.append("\(start) \(action.name) applies to none of its resources. It needs \(form).")
             }
             for name in statement.actionNames where warnings.count < Self.warningCountMax && Action(name: name) == nil {
                 guard (try? ActionSet([name], in: kind))?.isEmpty == true else { continue }
                 let hint = Action(probablyMeantBy: name).map { " Did you mean \($0.name)?" } ?? ""
-                warnings.append("\(start) \(name.printable) matches no action of this service.\(hint)")
+                warnings.append("\(start) \(name.inASCII) matches no action of this service.\(hint)")
             }
         }
         return Array(warnings.prefix(Self.warningCountMax))
@@ -40,35 +47,19 @@ extension Action {
             self = action
             return
         }
-        let bytes = Array(name.utf8)
-        let near = Self.named.filter { abs($0.key.utf8.count - bytes.count) <= 2 }.map { other in
-            (distance: Self.editDistance(bytes, Array(other.key.utf8)), action: other.value)
+        let near = Self.named.filter { abs($0.key.utf8.count - name.utf8.count) <= 2 }.map { other in
+            (distance: NameSuggestion.distance(from: name, to: other.key), action: other.value)
         }
         guard let best = near.min(by: { ($0.distance, $0.action.rawValue) < ($1.distance, $1.action.rawValue) }),
             best.distance <= 2
         else { return nil }
         self = best.action
     }
-
-    /// Levenshtein's.
-    private static func editDistance(_ first: [UInt8], _ second: [UInt8]) -> Int {
-        var row = Array(0...second.count)
-        for byte in first {
-            var diagonal = row[0]
-            row[0] += 1
-            for index in second.indices {
-                let replaced = diagonal + (byte == second[index] ? 0 : 1)
-                diagonal = row[index + 1]
-                row[index + 1] = min(replaced, row[index] + 1, diagonal + 1)
-            }
-        }
-        return row[second.count]
-    }
 }
 
 extension String {
     /// Safe for a terminal and for XML.
-    fileprivate var printable: String {
+    fileprivate var inASCII: String {
         String(decoding: utf8.prefix(128).map { $0 >= 0x20 && $0 < 0x7F ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
     }
 }

@@ -57,6 +57,12 @@ extension Statement {
             isNotResource = isNot
             if case .bucket(let bucket) = kind {
                 try Self.check(texts, of: bucket, for: isNot || isNotAction ? [] : names)
+            } else if !isNot, !isNotAction {
+                let hasBucket = texts.contains { !$0.utf8.contains(UInt8(ascii: "/")) }
+                let hasObjects = texts.contains { $0.utf8.contains { "/*?$".utf8.contains($0) } }
+                misplacedActions = names.compactMap { Action(name: $0) }.filter {
+                    $0.service == .s3 && ($0.subject == .bucket && !hasBucket || $0.subject == .object && !hasObjects)
+                }
             }
         }
 

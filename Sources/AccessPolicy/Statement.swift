@@ -11,6 +11,8 @@ struct Statement: Sendable {
     /// Empty where there is no such element, because the policy belongs to the resource.
     var resources: PatternList
     var isNotResource: Bool
+    /// Those of `actionNames` that are on buckets while all resources are objects, or the reverse. Only for warnings.
+    var misplacedActions: [Action] = []
     var conditions: [Condition]
 }
 

@@ -112,6 +112,8 @@ extension Call {
         case .externalID where action == .assumeRole: (try? parameters.text("ExternalId"))?.map { .text($0) }
         case .roleSessionName: (try? parameters.text("RoleSessionName"))?.map { .text($0) }
         case .claim where action == .assumeRoleWithWebIdentity: request.webIdentity?.value(of: key.tag)
+        case .federatedProvider where action == .assumeRoleWithWebIdentity:
+            request.webIdentity.map { .text("arn:aws:iam::\(role.account):oidc-provider/\($0.provider)") }
         default: value(of: key, role)
         }
     }

@@ -22,6 +22,17 @@ struct WiderPolicyTests {
         #expect(allowed == [.putObjectTagging])
     }
 
+    @Test(
+        "An action that fits none of its statement's resources gets a warning",
+        arguments: [
+            ("b/*", "s3:ListBucket"), ("b", "s3:GetObject"), ("b*", nil), ("b','arn:aws:s3:::b/k", nil),
+        ] as [(String, String?)])
+    func misplacedActions(resource: String, action: String?) throws {
+        let statement = "{'Effect':'Deny','Action':['s3:GetObject','s3:ListBucket'],'Resource':['arn:aws:s3:::\(resource)']}"
+        let warnings = try Fixtures.policy(.identity, statement).warnings(issuers: [])
+        #expect(warnings.map { String($0.split(separator: " ")[2]) } == (action.map { [$0] } ?? []))
+    }
+
     @Test("There are at most ten warnings")
     func manyWarnings() throws {
         let names = (0..<500).map { "'s3:Nothing\($0)'" }.joined(separator: ",")
@@ -38,6 +49,8 @@ struct WiderPolicyTests {
             ("'Action':'*','Condition':{'Null':{'aws:SourceVpce':true,'s3:prefix':true,'s3:ExistingObjectTag/a':true}}", nil),
             ("'Action':'*','Condition':{'Null':{'s3:signatureAge':true}}", "s3:signatureAge"),
             ("'Action':'*','Condition':{'Null':{'aws:MultiFactorAuthPresent':true}}", "aws:MultiFactorAuthPresent"),
+            ("'Action':'*','Condition':{'BoolIfExists':{'aws:MultiFactorAuthPresent':true}}", "aws:MultiFactorAuthPresent"),
+            ("'Action':'*','Condition':{'BoolIfExists':{'aws:MultiFactorAuthPresent':false}}", nil),
             ("'Action':'*','Condition':{'Null':{'aws:VpcSourceIp':true}}", "always absent"),
             ("'Action':'*','Condition':{'StringEquals':{'s3:prefix':'${id.example.com:sub}'}}", "id.example.com:sub"),
             ("'Action':'ec2:*','Condition':{'Null':{'s3:ExistingObjectTag/a':true}}", "s3:ExistingObjectTag/a"),

@@ -173,6 +173,9 @@ def test_each_key_of_a_deletion_has_its_own_version_and_etag(server, s3, bob, bu
         return answer["Errors"][0]["Code"] if "Errors" in answer else "deleted"
 
     allow_anybody(s3, bucket, {"Null": {"s3:if-match": "false"}})
+    assert outcome(ETag=etag) == "AccessDenied", "the answer would tell of an object that bob may not read"
+    reading = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/*"}
+    allow_anybody(s3, bucket, {"Null": {"s3:if-match": "false"}}, reading)
     assert [outcome(), outcome(ETag=etag)] == ["AccessDenied", "deleted"]
     s3.put_object(Bucket=bucket, Key="k", Body=b"body")
     allow_anybody(s3, bucket, {"StringEquals": {"s3:VersionId": "null"}})

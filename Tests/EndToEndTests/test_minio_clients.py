@@ -109,6 +109,20 @@ def test_a_listener_ends_with_its_right(own_server):
         assert list(events) == [], name
 
 
+def test_whoever_is_denied_a_listing_cannot_listen_instead(server, s3, bucket):
+    keys = make_user(server, "overhearing", {"Action": "s3:*"})
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy({
+        "Effect": "Deny", "Principal": "*", "Action": "s3:ListBucket", "Resource": f"arn:aws:s3:::{bucket}",
+        "Condition": {"StringNotLike": {"s3:prefix": "home/*"}}}))
+    assert [Listener(server, bucket, keys=keys, **query).status for query in ({}, {"prefix": "h"}, {"prefix": "home/"})] == [403, 403, 200]
+
+
+def test_a_presigned_listing_cannot_be_made_a_listener(server):
+    url = urllib.parse.urlsplit(make_client(server, signature_version="s3").generate_presigned_url("list_buckets"))
+    target = f"{url.path}?{url.query}"
+    assert [Listener(server, "", target=target + more).status for more in ("", "&events=s3:ObjectCreated:*")] == [200, 400]
+
+
 def test_a_listener_ends_with_its_presigned_url(server, bucket):
     keys = minio.credentials.Credentials(*USERS["root"])
     base = urllib.parse.urlsplit(f"{server.s3_url}/{bucket}?events=s3%3AObjectCreated%3APut&ping=1")

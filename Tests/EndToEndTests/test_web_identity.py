@@ -132,6 +132,16 @@ def test_the_policies_of_a_role_see_whose_session_it_is(trusting_server, provide
     iam.delete_role(RoleName="homes")
 
 
+def test_a_trust_policy_sees_the_provider(trusting_server, provider, role):
+    iam = client(trusting_server, "iam", *USERS["root"])
+    arn = f"arn:aws:iam::{role.split(':')[4]}:oidc-provider/{provider.name}"
+    trusting = {"Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": arn}}
+    denial = trusting | {"Effect": "Deny", "Condition": {"StringEquals": {"aws:FederatedProvider": arn}}}
+    made = iam.create_role(RoleName="shut", AssumeRolePolicyDocument=json.dumps({"Statement": [trusting, denial]}))["Role"]
+    assert error_of(lambda: assume(trusting_server, made["Arn"], provider.token()))[1] == "AccessDenied"
+    iam.delete_role(RoleName="shut")
+
+
 def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider, role):
     iam, root = (client(trusting_server, service, *USERS["root"]) for service in ("iam", "s3"))
     answer = assume(trusting_server, role, provider.token())

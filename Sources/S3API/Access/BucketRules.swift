@@ -85,13 +85,32 @@ extension BucketRules {
     private func decide(
         _ request: S3Request, _ needed: NeededAction, key: [UInt8], in bucket: String, of owner: Owner, object: FoundObject?
     ) -> Admission {
+        guard let outcome = outcome(request, needed, key: key, in: bucket, of: owner, object: object) else {
+            return .dependsOnObject
+        }
+        guard outcome == .allowed else { return .refused }
+        guard needed.action == .listenBucketNotification else { return .admitted }
+        // Events show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of this action of MinIO's.
+        var listing = request
+        listing.operation = .listObjectsV2
+        listing.query = request.query.replacing(by: request.query.items.filter { $0.name == "prefix" })
+        let ofListing = self.outcome(listing, .bucket(.listBucket), key: [], in: bucket, of: owner, object: nil)
+        return ofListing == .explicitlyDenied ? .refused : .admitted
+    }
+
+    /// Nil: it depends on the object.
+    private func outcome(
+        _ request: S3Request, _ needed: NeededAction, key: [UInt8], in bucket: String, of owner: Owner, object: FoundObject?
+    ) -> Decision.Outcome? {
         let action = needed.action
         let principal = request.identity.principal
         // The caller's account is known without a hash.
         let isOwn = request.identity.owner.canonicalID == owner.canonicalID
         let bucketAccount = ownerAccount ?? (isOwn ? principal.account : nil) ?? AccountID(of: owner).text
         var policies = request.identity.recorded?.caller.policies ?? Policies()
-        if isPublic, publicAccessBlock.contains(.restrictPublicBuckets), principal.account != bucketAccount { return .refused }
+        if isPublic, publicAccessBlock.contains(.restrictPublicBuckets), principal.account != bucketAccount {
+            return .implicitlyDenied
+        }
         policies.resource = policy
         var resourceAccount = bucketAccount
         if ownership != .bucketOwnerEnforced {
@@ -99,7 +118,7 @@ extension BucketRules {
             if needed.resource == .newObject {
                 list = list.forNewObject
             } else if action.isOfObjectOwner {
-                guard let object = object?.info else { return .dependsOnObject }
+                guard let object = object?.info else { return nil }
                 list = AccessControlList(stored: object.attributes.accessControlList)
                 resourceAccount = AccountID(of: object.owner).text
                 policies.isResourceForeign = object.owner.canonicalID != owner.canonicalID
@@ -136,8 +155,7 @@ extension BucketRules {
             default: return request.value(of: key, region: region)
             }
         }
-        if dependsOnObject { return .dependsOnObject }
-        return decision.isAllowed ? .admitted : .refused
+        return dependsOnObject ? nil : decision.outcome
     }
 }
 

@@ -6,6 +6,10 @@ import NIOHTTP1
 extension S3Operations {
     /// MinIO's ListenBucketNotification: a response without an end, with one line of JSON for each event from now on.
     func listenBucketNotification(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        // Version 2 does not sign `events`, so anybody could add it to a presigned listing.
+        guard !request.identity.isVersion2 else {
+            throw .invalidRequest("ListenBucketNotification needs Signature Version 4.")
+        }
         let filter = try ListenFilter(request.query)
         // Before the buckets are looked at, so that none is made in between without being noticed.
         let feed = try await request.answering { () async throws(MetadataError) in

@@ -108,7 +108,6 @@ struct ListenerRights<Engine: MetadataEngine>: Sendable {
 extension S3Query {
     /// When the presigned URL expires, in seconds since 1970; nil: it is none.
     fileprivate var presignedEndSeconds: Int64? {
-        if contains("Signature") { return string("Expires").flatMap { Int64($0) } }
         guard contains("X-Amz-Signature"), let date = string("X-Amz-Date").flatMap({ S3Timestamp(basicISO8601: $0) }),
             let seconds = string("X-Amz-Expires").flatMap({ Int32($0) })
         else { return nil }

@@ -30,7 +30,9 @@ extension S3Operations {
     private func test(_ configuration: NotificationConfiguration, _ request: S3Request) async throws(S3Error) {
         let arns = Set(configuration.rules.map(\.target)).sorted()
         for arn in arns where notificationTargets?.contains(arn) != true {
-            throw .unusableTarget(arn, "The destination queue does not exist")
+            throw .unusableTarget(
+                arn,
+                "The destination queue does not exist. A webhook of the configuration is arn:rustfs:sqs:\(region):NAME:webhook")
         }
         guard request.headers.first(name: "x-amz-skip-destination-validation")?.lowercased() != "true" else { return }
         for arn in arns {

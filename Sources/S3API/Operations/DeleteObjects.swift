@@ -18,9 +18,10 @@ extension S3Operations {
             // A thousand decisions take long.
             areAllowed = try await offloaded(on: request.eventLoop) { () throws(S3Error) in
                 list.items.map { item in
-                    let action = item.versionID == nil ? Action.deleteObject : .deleteObjectVersion
-                    return rules.admits(
-                        request.deleting(item), .object(action), key: Array(item.key.utf8), in: bucket.name, of: bucket.owner)
+                    let single = request.deleting(item)
+                    return single.neededActions.allSatisfy {
+                        rules.admits(single, $0, key: Array(item.key.utf8), in: bucket.name, of: bucket.owner)
+                    }
                 }
             }
         }

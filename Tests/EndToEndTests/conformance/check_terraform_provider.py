@@ -148,7 +148,7 @@ def test_the_provider_block_of_the_manual_works(own_server, recorder, terraform,
     block = block.replace(":9000", f":{own_server.address[1]}").replace("endpoints {", more + "endpoints {")
     if more:
         # Without an account id the provider does not use S3 Control. If it did, the recorder would see it.
-        block = re.sub(r"http_proxy .*", "", block)
+        block = re.sub(r"https?_proxy .*", "", block)
     bucket = 'variable "edition" {}\nresource "aws_s3_bucket" "b" {\nbucket = "manual"\ntags = { edition = var.edition }\n}\n'
     (tmp_path / "provider.tf").write_text(f"{block}\n{bucket}")
     for edition in (1, 2):
