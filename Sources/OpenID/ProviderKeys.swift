@@ -78,11 +78,13 @@ actor ProviderKeys {
     private func newKeys() async throws(DocumentProblem) -> [JSONWebKey] {
         let issuer = provider.issuer.description
         let base = issuer.hasSuffix("/") ? String(issuer.dropLast()) : issuer
-        let discovery = JSONObject(try await document("\(base)/.well-known/openid-configuration"))
-        guard discovery?.text("issuer") == issuer else {
+        guard let discovery = JSONObject(try await document("\(base)/.well-known/openid-configuration")) else {
+            throw DocumentProblem("its configuration is no JSON object")
+        }
+        guard discovery.text("issuer") == issuer else {
             throw DocumentProblem("its configuration names another issuer, or none")
         }
-        guard let address = discovery?.text("jwks_uri") else { throw DocumentProblem("its configuration has no jwks_uri") }
+        guard let address = discovery.text("jwks_uri") else { throw DocumentProblem("its configuration has no jwks_uri") }
         guard let keys = JSONWebKey.all(in: try await document(address)) else {
             throw DocumentProblem("\(address) has no set of keys, or one that is too large")
         }

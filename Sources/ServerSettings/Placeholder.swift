@@ -5,13 +5,13 @@ enum Placeholder {
     /// `${NAME}` anywhere, also with a default; or all of it is `${name}`, `$(NAME)` or `{{name}}`. No made-up secret looks like that.
     static func isCertain(_ text: String) -> Bool {
         guard text.contains("$") || text.hasPrefix("{{") else { return false }
-        return text.contains(#/\$\{[A-Z_][A-Z0-9_]+(:?[-?][^}]*)?\}/#)
+        return text.contains(#/\$\{[A-Z_][A-Z0-9_]+(:?[-?][^}]{0,256})?\}/#)
             || text.wholeMatch(of: #/\$\{[A-Za-z_].*\}|\$\([A-Za-z_].*\)|\{\{.+\}\}/#) != nil
     }
 
-    /// Also `$NAME` and `%NAME%`, which somebody may have chosen as a password.
+    /// Also `${name}` anywhere, `$NAME` and `%NAME%`, which somebody may have chosen as a password.
     static func isLikely(_ text: String) -> Bool {
-        if isCertain(text) { return true }
+        if isCertain(text) || text.contains("${") && text.contains(#/\$\{[A-Za-z_]\w+\}/#) { return true }
         guard text.hasPrefix("$") || text.hasPrefix("%") else { return false }
         return text.wholeMatch(of: #/(\$[A-Z_][A-Z0-9_]+|%[A-Z_][A-Z0-9_]+%)([/\\:].*)?/#) != nil
     }

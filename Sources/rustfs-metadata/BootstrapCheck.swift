@@ -40,7 +40,7 @@ enum BootstrapCheck {
     /// No error: an earlier release may have stored it, and that node must still start.
     private static func warn(of policy: Policy, at place: String, _ report: ServerConfiguration.CheckReport) {
         do { try policy.checkIsEvaluated() } catch {
-            report(.warning, place, "is refused unless it is stored already: \(error)")
+            report(.warning, place, "is refused unless it is stored already, and nothing that needs it is created: \(error)")
         }
     }
 }

@@ -6,6 +6,7 @@ import functools
 import hashlib
 import types
 import xml.etree.ElementTree
+import zlib
 
 import pytest
 from support.admin import rustfs_admin
@@ -184,6 +185,15 @@ def test_a_multipart_object_gets_crc64nvme_whatever_its_parts_came_with(server, 
     assert stored(server, f"/{bucket}/k") == whole("CRC64NVME", expected)
     # That of the whole is not the part's.
     assert stored(server, f"/{bucket}/k?partNumber=2") == {}
+
+
+@pytest.mark.parametrize("algorithm, options", [("SHA256", {}), ("CRC32", {"ChecksumType": "COMPOSITE"})])
+def test_a_composite_checksum_needs_no_suffix_in_an_upload_without_an_algorithm(s3, bucket, algorithm, options):
+    upload, name = start(s3, bucket, "k"), f"Checksum{algorithm}"
+    part = s3.upload_part(**upload, PartNumber=1, Body=SMALL, ChecksumAlgorithm=algorithm)
+    digest = base64.b64decode(part[name])
+    of_parts = base64.b64encode(hashlib.sha256(digest).digest() if algorithm == "SHA256" else zlib.crc32(digest).to_bytes(4, "big"))
+    assert complete(s3, upload, [part], **{name: of_parts.decode()}, **options)[name] == f"{of_parts.decode()}-1"
 
 
 def test_newer_checksums_wait_for_the_last_member_and_uploads_outlast_the_upgrade(own_cluster):

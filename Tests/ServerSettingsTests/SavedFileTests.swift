@@ -124,7 +124,7 @@ struct SavedFileTests {
         for yaml in ["data_dir: ${HOME}/data", "s3: {secret_key: $UPERSECRET}", "s3: {secret_key: !ENV SECRET_KEY}"] {
             #expect(remarks(yaml).map { $0.hasPrefix("t.yaml:1: warning: ") } == [true])
         }
-        #expect(remarks("s3: {secret_key: 'pa$$w${rd}%x%'}") == [])
+        #expect(remarks("s3: {secret_key: 'pa$$w${r}d%x%'}") == [])
         #expect(remarks("bootstrap: {policies: [{name: p, document: {Resource: '${aws:username}'}}]}") == [])
     }
 

@@ -19,7 +19,10 @@ extension S3Operations {
         let expectedSize = try Self.expectedSize(request.headers)
         let conditions = try WriteConditions(writeHeaders: request.headers)
         // Without `-N` a value does not say of which kind it is: minio-go sends composite ones so.
-        if let kind = try await checksumKind(of: upload, isWanted: checksum?.kind == .fullObject, request), kind == .composite {
+        let started = try await checksumKind(of: upload, isWanted: checksum?.kind == .fullObject, request)
+        let named = try request.headers.first(name: "x-amz-checksum-type").map(ObjectChecksum.Kind.init(name:))
+        let only: ObjectChecksum.Kind? = checksum?.algorithm.supports(.fullObject) == false ? .composite : nil
+        if let kind = started ?? named ?? only, kind == .composite {
             checksum = checksum.map { ObjectChecksum(algorithm: $0.algorithm, kind: kind, digest: $0.digest) }
         }
         let completion = CompleteMultipartUpload(
