@@ -71,6 +71,10 @@ extension ConfigurationReader {
             else { continue }
             report(.warning, at: .environment(variable: variable), key: nil, "unknown variable; did you mean \(meant)?")
         }
+        for (theirs, ours) in [("MINIO_ROOT_USER", "RUSTFS_ACCESS_KEY"), ("MINIO_ROOT_PASSWORD", "RUSTFS_SECRET_KEY")]
+        where environment[theirs] != nil && environment[ours] == nil {
+            report(.warning, at: .environment(variable: theirs), key: nil, "is ignored; this server reads \(ours)")
+        }
     }
 
     /// Errors first; each kind in the order of the file, then the environment and the flags.

@@ -296,5 +296,7 @@ struct LoadTests {
             remarks.filter { $0.hardening == nil }.map(\.description) == [
                 "environment variable RUSTFS_ACESS_KEY: warning: unknown variable; did you mean RUSTFS_ACCESS_KEY?"
             ])
+        let ofMinIO = try parse("", environment: ["MINIO_ROOT_USER": "x"]).remarks.filter { $0.hardening == nil }
+        #expect(ofMinIO.map(\.message) == ["is ignored; this server reads RUSTFS_ACCESS_KEY"])
     }
 }
