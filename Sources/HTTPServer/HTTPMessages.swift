@@ -168,3 +168,9 @@ package enum HTTPProtocolViolation: Sendable, Equatable {
     /// No complete head within the time for it.
     case headTimeout
 }
+
+/// The versions that our servers accept, as policies write them.
+package enum TLSProtocolVersion: String, Sendable {
+    case v12 = "1.2"
+    case v13 = "1.3"
+}

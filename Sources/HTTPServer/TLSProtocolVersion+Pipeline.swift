@@ -1,11 +1,7 @@
 package import NIOCore
 import NIOSSL
 
-/// The versions that our servers accept, as policies write them.
-package enum TLSProtocolVersion: String, Sendable {
-    case v12 = "1.2"
-    case v13 = "1.3"
-
+extension TLSProtocolVersion {
     /// Nil: the connection is not encrypted.
     /// - Precondition: it is called on the connection's event loop, after the handshake.
     package init?(of pipeline: ChannelPipeline?) {
