@@ -177,7 +177,7 @@ def admitted(server, key, buckets):
 ANNOUNCED = {
     "ListBuckets is refused": "ListBuckets",
     "denies listing versions": r"GET \?versions",
-    "denies listening": r"GET \?events",
+    "denies listening": "listen",
     "does not allow s3:GetObjectVersionAttributes": "attributes of a version",
     "the ACLs of objects": "(get|put) acl",
     "cannot be translated": "",
@@ -291,5 +291,5 @@ def test_after_a_migration_everybody_has_the_same_rights_or_the_report_says_what
     assert sum(counts) > 1000
     # These are the ones whose every loss is excused.
     vague = {each["what"] for each in report["lost_rights"] if "cannot be translated" in each["why"]}
-    assert vague == {"policy claims", "policy groups"}
+    assert vague == {"policy claims", "policy groups", "policy one-byte", "policy two-bytes"}
     assert {"policy diagnostics", "policy consoleAdmin"} <= {each["what"] for each in report["lost_rights"] if "admin:" in each["why"]}

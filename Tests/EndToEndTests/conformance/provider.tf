@@ -17,7 +17,7 @@ provider "aws" {
   region                  = "us-east-1"
   s3_use_path_style       = true
   skip_metadata_api_check = true
-  max_retries             = 1
+  max_retries             = 4 # On a busy machine the SDK sometimes closes a connection that it still reads.
   http_proxy              = var.endpoint
   https_proxy             = var.endpoint
   endpoints {
