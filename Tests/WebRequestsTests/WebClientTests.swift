@@ -103,6 +103,37 @@ struct WebClientTests {
         }
     }
 
+    @Test("An upload that is refused while its socket is full leaves nothing behind")
+    func refusedUploadIsReleased() async throws {
+        try await ScriptedServer.run({ _ = $0.channel.setOption(.autoRead, value: false) }) { server, port in
+            // The library's task for the body holds this as long as it lives.
+            weak var pieces: AnyObject?
+            do {
+                let exchange = try await WebClient(loopback(port), authorityFile: nil).begin(largePut, seconds: 60)
+                pieces = Mirror(reflecting: exchange).descendant("upload") as AnyObject?
+                try #require(pieces != nil)
+                let writer = Task { for _ in 0..<Self.pieceCount { try await exchange.write(Self.piece) } }
+                try await waitUntil { !server.seen.requests.isEmpty }
+                // Time for the socket to fill. If it has not, the test shows less, and still passes.
+                try await Task.sleep(for: .milliseconds(300))
+                server.seen.requests[0].answer("denied", status: 403)
+                await #expect(throws: WebFailure.self) { try await writer.value }
+                #expect(try await text(exchange) == "403 denied")
+            }
+            try await waitUntil { pieces == nil }
+        }
+    }
+
+    @Test("A redirect is returned, and not followed", arguments: [301, 302, 303, 307, 308])
+    func redirect(status: Int) async throws {
+        let answer = "HTTP/1.1 \(status) X\r\nLocation: /elsewhere\r\nContent-Length: 0\r\n\r\n"
+        try await ScriptedServer.run({ $0.send(answer) }) { server, port in
+            let client = try await WebClient(loopback(port), authorityFile: nil)
+            #expect(try await text(client.begin(head("/first"), seconds: 60)) == "\(status) ")
+            #expect(server.seen.requests.map(\.target) == ["/first"])
+        }
+    }
+
     @Test("A body that is shorter than was announced fails")
     func shortUpload() async throws {
         try await ScriptedServer.run({ _ in }) { _, port in
