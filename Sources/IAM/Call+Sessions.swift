@@ -39,7 +39,7 @@ extension Call {
             throw IAMError("InvalidIdentityToken", 400, "The ID Token provided is not a valid JWT.")
         }
         let account = try parameters.required("RoleArn").split(separator: ":", omittingEmptySubsequences: false).dropFirst(4)
-        let provider = "arn:aws:iam::\(account.first ?? ""):oidc-provider/\(identity.provider)"
+        let provider = WebIdentity.arn(ofProvider: identity.provider, in: account.first ?? "")
         let principal = Principal(kind: .webIdentity(provider: provider), userID: identity.subject)
         var answer = try assume(Caller(principal: principal))
         answer.insert(IAMValue.Field(name: "SubjectFromWebIdentityToken", value: .text(identity.subject)), at: 1)
@@ -113,7 +113,7 @@ extension Call {
         case .roleSessionName: (try? parameters.text("RoleSessionName"))?.map { .text($0) }
         case .claim where action == .assumeRoleWithWebIdentity: request.webIdentity?.value(of: key.tag)
         case .federatedProvider where action == .assumeRoleWithWebIdentity:
-            request.webIdentity.map { .text("arn:aws:iam::\(role.account):oidc-provider/\($0.provider)") }
+            request.webIdentity.map { .text(WebIdentity.arn(ofProvider: $0.provider, in: role.account)) }
         default: value(of: key, role)
         }
     }

@@ -7,6 +7,6 @@ extension Caller {
         guard let account = principal.account,
             let tag = tags.first(where: { $0.key.hasPrefix(prefix) && $0.key.hasSuffix(suffix) })
         else { return nil }
-        return "arn:aws:iam::\(account):oidc-provider/\(tag.key.dropFirst(prefix.count).dropLast(suffix.count))"
+        return WebIdentity.arn(ofProvider: tag.key.dropFirst(prefix.count).dropLast(suffix.count), in: account)
     }
 }

@@ -16,6 +16,10 @@ package struct WebIdentity: Sendable {
         self.claims = claims.merging(["sub": [subject], "aud": [audience]]) { _, verified in verified }
     }
 
+    static func arn(ofProvider provider: some StringProtocol, in account: some StringProtocol) -> String {
+        "arn:aws:iam::\(account):oidc-provider/\(provider)"
+    }
+
     /// No tag that a client can give has this character.
     static let tagPrefix = "#"
 

@@ -119,10 +119,10 @@ extension BucketCopy {
         do {
             let (headers, body) = try await source.send(.init())
             let owner = try XMLReader.read(body).child("Owner")?.value("ID")
-            return headers.first(name: "server")?.hasPrefix("MinIO") == true || owner == Self.minIOOwnerID ? .minio : .aws
+            return headers.areOfMinIO || owner == Self.minIOOwnerID ? .minio : .aws
         } catch let error as MigrationError where error.status == 403 {
             let headers = try await source.send(.init(bucket: bucket, query: ["policy": ""])).headers
-            return headers.first(name: "server")?.hasPrefix("MinIO") == true ? .minio : .aws
+            return headers.areOfMinIO ? .minio : .aws
         }
     }
 
