@@ -14,7 +14,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", .upToNextMinor(from: "1.16.2")),
         .package(url: "https://github.com/apple/swift-metrics", .upToNextMinor(from: "2.13.0")),
         .package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2")),
-        .package(url: "https://github.com/apple/swift-nio-extras", .upToNextMinor(from: "1.35.2")),
         .package(url: "https://github.com/apple/swift-nio-http2", .upToNextMinor(from: "1.46.0")),
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.6")),
         .package(url: "https://github.com/apple/swift-protobuf", .upToNextMinor(from: "1.39.0"), traits: []),
@@ -23,478 +22,318 @@ let package = Package(
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", .upToNextMinor(from: "2.13.0")),
     ],
     targets: [
-        // Ground floor: each is one sentence, none knows the protocol of S3 or the replicas.
-        .target(name: "AccessPolicy", dependencies: ["TextFormats"]),
-        .target(name: "Addresses", dependencies: [nioCore]),
-        .target(name: "CChecksum"),
-        .target(name: "CConsolePages", exclude: ["pages"]),
-        .systemLibrary(name: "CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
-        .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-        .target(name: "CRocksDBLogger"),
-        .target(name: "Checksum", dependencies: ["CChecksum"]),
-        .target(name: "ConnectionFailures", dependencies: [nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
-        .target(name: "FileSystem"),
-        .target(name: "IAM", dependencies: ["AccessPolicy"]),
-        .target(name: "NameLookup", dependencies: [nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
-        .target(
-            name: "OpenID",
-            dependencies: [
-                "Addresses", "TextFormats", "WebRequests",
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "CryptoExtras", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(name: "Raft"),
-        .target(name: "SavedFiles", dependencies: ["TextFormats", .product(name: "NIOSSL", package: "swift-nio-ssl")]),
-        .target(name: "StoredBodies", dependencies: ["Checksum"]),
-        .target(
-            name: "Telemetry",
-            dependencies: [
-                .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "CoreMetrics", package: "swift-metrics"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(name: "TextFormats"),
-        .target(
-            name: "WebRequests",
-            dependencies: [
-                "Addresses", "ConnectionFailures", "NameLookup", "SavedFiles", nioCore,
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ]
-        ),
-        .target(
-            name: "ServerSettings",
-            dependencies: ["Addresses", "SavedFiles", "TextFormats", .product(name: "Yams", package: "Yams")]),
-        .target(
-            name: "HTTPServer",
-            dependencies: [
-                "Addresses", "SavedFiles", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "NIOExtras", package: "swift-nio-extras"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "GRPCServer",
-            dependencies: [
-                "HTTPServer", nioCore,
-                .product(name: "NIOHPACK", package: "swift-nio-http2"),
-                .product(name: "NIOHTTP2", package: "swift-nio-http2"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "SwiftProtobuf", package: "swift-protobuf"),
-            ]
-        ),
-
-        // Layer 1: storage backends.
-        .target(name: "KeyValueStore", dependencies: ["CRocksDB", "CRocksDBLogger"]),
-        .target(
-            name: "ObjectDataStore",
-            dependencies: [
-                "Checksum", "FileSystem", "StoredBodies", nioCore, .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(name: "RaftStorage", dependencies: ["Checksum", "FileSystem", "Raft"]),
-
-        // Layer 2: the metadata engine.
-        .target(
-            name: "Metadata",
-            dependencies: [
-                "Checksum", "FileSystem", "KeyValueStore", "ObjectDataStore", "StoredBodies", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-            ]
-        ),
-
-        // Snapshots of the engine's state as files.
-        .target(
-            name: "Backup",
-            dependencies: [
-                "Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-
-        // Layer 3: replication. The core decides, and uses nothing that acts.
-        .target(name: "ReplicaCore", dependencies: ["Checksum", "KeyValueStore", "Metadata", "Raft", "StoredBodies"]),
-        .target(
-            name: "PeerTransport",
-            dependencies: [
-                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "BodyReplication",
-            dependencies: [
-                "KeyValueStore", "Metadata", "ObjectDataStore", "PeerTransport", "Raft", "ReplicaCore", "StoredBodies",
-                nioCore, .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "Replication",
-            dependencies: [
-                "Backup", "BodyReplication", "Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore",
-                "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "StoredBodies",
-                nioCore, .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-            ]
-        ),
-
-        // The engines as a library: what other packages import, and what the server opens them with.
-        .target(
-            name: "RustFSMetadata",
-            dependencies: [
-                "Addresses", "Backup", "BodyReplication", "Checksum", "FileSystem", "KeyValueStore", "Metadata",
-                "PeerTransport",
-                "Raft", "ReplicaCore", "Replication", "TextFormats", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-
-        // The proof: clusters in one thread and virtual time, on disks that fail on command.
-        .target(name: "FileSystemTestKit", dependencies: ["FileSystem"]),
-        .target(
-            name: "SimulationKit",
-            dependencies: [
-                "BodyReplication", "Checksum", "FileSystem", "FileSystemTestKit", "KeyValueStore", "Metadata", "Raft",
-                "RaftStorage", "ReplicaCore", "StoredBodies",
-                nioCore, .product(name: "Crypto", package: "swift-crypto"),
-            ]
-        ),
-        .executableTarget(
-            name: "rustfs-simulate",
-            dependencies: ["SimulationKit", .product(name: "ArgumentParser", package: "swift-argument-parser")]
-        ),
-
-        // Layer 4: what clients speak.
-        .target(
-            name: "S3API",
-            dependencies: [
-                "AccessPolicy", "Addresses", "Checksum", "HTTPServer", "IAM", "Metadata", "StoredBodies", "Telemetry",
-                "TextFormats", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-            ]
-        ),
-        .target(
-            name: "MetadataAPI",
-            dependencies: [
-                "GRPCServer", "HTTPServer", "Metadata", "S3API", nioCore,
-                .product(name: "NIOHPACK", package: "swift-nio-http2"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "SwiftProtobuf", package: "swift-protobuf"),
-            ]
-        ),
-        .target(
-            name: "Migration",
-            dependencies: [
-                "Addresses", "Metadata", "S3API", "StoredBodies", "WebRequests", nioCore,
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "Notifications",
-            dependencies: [
-                "Addresses", "Metadata", "S3API", "WebRequests", .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(name: "AdminDocuments"),
-        .target(
-            name: "AdminAPI",
-            dependencies: [
-                "Addresses", "AdminDocuments", "HTTPServer", "IAM", "Metadata", "Raft", "ReplicaCore", "Telemetry", nioCore,
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .target(
-            name: "WebConsole",
-            dependencies: [
-                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
-                "OpenID", "S3API", "Telemetry", "TextFormats", nioCore,
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
+        // The folders of Sources are the layers of ARCHITECTURE.md, from the bottom up. The benchmarks are in this package, and not in
+        // their own, so that they share its build.
         .plugin(name: "CommitStamp", capability: .buildTool(), exclude: ["stamp.sh"]),
-        .executableTarget(
-            name: "rustfs-admin",
-            dependencies: [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "SavedFiles", "TextFormats",
-                "WebRequests", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ]
-        ),
-        .executableTarget(
-            name: "rustfs-metadata",
-            dependencies: [
-                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
-                "ServerSettings", "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI",
-                "Migration", "Notifications", "OpenID", "SavedFiles",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "Telemetry", "WebConsole",
-                nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ]
-        ),
 
-        // Load generators and what they are compared with; here, and not in a package of their own, so that they share the build.
-        .executableTarget(
-            name: "http-baseline",
-            dependencies: [
-                nioCore, .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Benchmarks/http-baseline"
-        ),
-        .executableTarget(
-            name: "http-constant",
-            dependencies: [
-                "HTTPServer", nioCore, .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "Logging", package: "swift-log"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Benchmarks/http-constant"
-        ),
-        .executableTarget(
-            name: "raft-log",
-            dependencies: [
-                "FileSystem", "Raft", "RaftStorage", .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Benchmarks/raft-log"
-        ),
-        .executableTarget(
-            name: "s3-load",
-            dependencies: [
-                nioCore, .product(name: "NIOPosix", package: "swift-nio"), .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Benchmarks/s3-load"
-        ),
-        .executableTarget(
-            name: "raft-core",
-            dependencies: ["Raft", .product(name: "ArgumentParser", package: "swift-argument-parser")],
-            path: "Benchmarks/raft-core"
-        ),
-
-        // Suites that several targets share.
-        .target(
-            name: "LogTestKit", dependencies: [.product(name: "Logging", package: "swift-log")], path: "Tests/LogTestKit"),
-        .target(name: "RandomTestKit", path: "Tests/RandomTestKit"),
-        .target(name: "ServerTestKit", path: "Tests/ServerTestKit"),
-        .target(
-            name: "KeyValueStoreTestKit", dependencies: ["KeyValueStore", "RandomTestKit"], path: "Tests/KeyValueStoreTestKit"),
-        .target(
-            name: "ReplicaTestKit", dependencies: ["KeyValueStore", "Metadata", "Raft", "ReplicaCore", nioCore],
-            path: "Tests/ReplicaTestKit"),
-
-        .testTarget(name: "AccessPolicyTests", dependencies: ["AccessPolicy", "RandomTestKit"]),
-        .testTarget(name: "AddressesTests", dependencies: ["Addresses", nioCore]),
-        .testTarget(name: "ChecksumTests", dependencies: ["Checksum"]),
-        .testTarget(name: "ConnectionFailuresTests", dependencies: ["ConnectionFailures", nioCore]),
-        .testTarget(name: "FileSystemTests", dependencies: ["FileSystem", "FileSystemTestKit"]),
-        .testTarget(name: "IAMTests", dependencies: ["AccessPolicy", "IAM"]),
-        .testTarget(
-            name: "NameLookupTests", dependencies: ["NameLookup", nioCore, .product(name: "NIOPosix", package: "swift-nio")]),
-        .testTarget(
-            name: "OpenIDTests",
-            dependencies: [
-                "Addresses", "OpenID", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "CryptoExtras", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(name: "RaftTests", dependencies: ["Raft"]),
-        .testTarget(
-            name: "RaftStorageTests",
-            dependencies: ["Checksum", "FileSystem", "FileSystemTestKit", "Raft", "RaftStorage", "RandomTestKit"]),
-        .testTarget(name: "SimulationKitTests", dependencies: ["Raft", "SimulationKit"], exclude: ["Tables", "Transcripts"]),
-        .testTarget(
-            name: "ReplicaCoreTests",
-            dependencies: [
-                "KeyValueStore", "Metadata", "Raft", "RandomTestKit", "ReplicaCore", "ReplicaTestKit", "StoredBodies", nioCore,
+        module("Sources/Base/Addresses", ["NIOCore"]),
+        module("Sources/Base/CChecksum"),
+        module("Sources/Base/Checksum", ["CChecksum"]),
+        module("Sources/Base/ConnectionFailures", ["NIOCore", "NIOPosix"]),
+        module("Sources/Base/FileAccess"),
+        module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
+        module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
+        module("Sources/Base/ServerSettings", ["Addresses", "SavedFiles", "TextFormats", "Yams"]),
+        module("Sources/Base/Telemetry", ["CoreMetrics", "Logging"]),
+        module("Sources/Base/TextFormats"),
+        module(
+            "Sources/Base/WebRequests",
+            [
+                "Addresses", "ConnectionFailures", "NameLookup", "SavedFiles", "AsyncHTTPClient", "NIOCore", "NIOHTTP1",
+                "NIOPosix", "NIOSSL",
             ]),
-        .testTarget(name: "BodyReplicationTests", dependencies: ["BodyReplication", "ReplicaCore", "StoredBodies", nioCore]),
-        .testTarget(
-            name: "ReplicationTests",
-            dependencies: [
-                "Backup", "BodyReplication", "Checksum", "FileSystem", "FileSystemTestKit", "KeyValueStore", "LogTestKit",
-                "Metadata", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "ReplicaTestKit", "Replication",
-                "StoredBodies", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "BackupTests",
-            dependencies: [
-                "Backup", "Checksum", "FileSystem", "FileSystemTestKit", "KeyValueStore", "Metadata", "ObjectDataStore", "Raft",
-                "RaftStorage", "ReplicaCore", "Replication", "StoredBodies", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(name: "RustFSMetadataTests", dependencies: ["RustFSMetadata"]),
-        .testTarget(name: "KeyValueStoreTests", dependencies: ["KeyValueStore", "KeyValueStoreTestKit"]),
-        .testTarget(
-            name: "ObjectDataStoreTests",
-            dependencies: [
-                "Checksum", "FileSystem", "FileSystemTestKit", "ObjectDataStore", "RandomTestKit", "StoredBodies", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "MetadataTests",
-            dependencies: [
-                "Checksum", "FileSystem", "KeyValueStore", "LogTestKit", "Metadata", "RandomTestKit", "StoredBodies",
-                nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "HTTPServerTests",
-            dependencies: [
-                "Addresses", "HTTPServer", "ServerTestKit", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "PeerTransportTests",
-            dependencies: [
-                "Addresses", "LogTestKit", "PeerTransport", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "S3APITests",
-            dependencies: [
-                "Checksum", "FileSystem", "HTTPServer", "KeyValueStore", "LogTestKit", "Metadata", "RandomTestKit", "S3API",
-                "StoredBodies", "Telemetry", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "NotificationsTests",
-            dependencies: [
-                "Addresses", "Metadata", "Notifications", "S3API", nioCore, .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(
-            name: "MigrationTests",
-            dependencies: ["AccessPolicy", "Metadata", "Migration", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
-        .testTarget(
-            name: "WebRequestsTests",
-            dependencies: [
-                "Addresses", "ConnectionFailures", "NameLookup", "WebRequests", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-            ]
-        ),
-        .testTarget(
-            name: "SavedFilesTests", dependencies: ["SavedFiles", .product(name: "NIOSSL", package: "swift-nio-ssl")]),
-        .testTarget(name: "ServerSettingsTests", dependencies: ["Addresses", "ServerSettings"]),
-        .testTarget(
-            name: "TelemetryTests",
-            dependencies: [
-                "Telemetry", .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        .testTarget(name: "TextFormatsTests", dependencies: ["TextFormats"]),
-        .testTarget(
-            name: "AdminAPITests",
-            dependencies: [
-                "AdminAPI", "AdminDocuments", "HTTPServer", "LogTestKit", "Metadata", "Raft", "ReplicaCore", "Telemetry",
-                nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "Yams", package: "Yams"),
-            ]
-        ),
-        .testTarget(
-            name: "GRPCServerTests",
-            dependencies: [
-                "GRPCServer", "HTTPServer", "ServerTestKit", nioCore,
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHPACK", package: "swift-nio-http2"),
-                .product(name: "NIOHTTP2", package: "swift-nio-http2"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "SwiftProtobuf", package: "swift-protobuf"),
-            ]
-        ),
-        .testTarget(
-            name: "MetadataAPITests",
-            dependencies: [
-                "GRPCServer", "Metadata", "MetadataAPI", "S3API", .product(name: "SwiftProtobuf", package: "swift-protobuf"),
-            ]
-        ),
-        .testTarget(name: "AdminDocumentsTests", dependencies: ["AdminDocuments"]),
-        .testTarget(
-            name: "WebConsoleTests",
-            dependencies: [
-                "S3API", "Telemetry", "WebConsole", .product(name: "Metrics", package: "swift-metrics"),
+
+        module("Sources/Storage/BodyIdentity", ["Checksum"]),
+        .systemLibrary(name: "CRocksDB", path: "Sources/Storage/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
+        module("Sources/Storage/CRocksDBLogger"),
+        module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBLogger"]),
+        module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
+        module(
+            "Sources/Storage/ObjectDataStore", ["BodyIdentity", "Checksum", "FileAccess", "Logging", "NIOCore", "NIOPosix"]),
+
+        module(
+            "Sources/Consensus/PeerTransport",
+            [
+                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry", "Crypto", "Logging",
+                "NIOCore", "NIOPosix", "NIOSSL",
             ]),
-        .testTarget(name: "TidyTests", dependencies: []),
+        module("Sources/Consensus/Raft"),
+        module("Sources/Consensus/RaftStorage", ["Checksum", "FileAccess", "Raft"]),
+        module("Sources/Consensus/ReplicaCore", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "Raft"]),
+
+        module(
+            "Sources/Engine/Backup",
+            [
+                "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore",
+                "Logging", "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Engine/BodyReplication",
+            [
+                "BodyIdentity", "Engines", "KeyValueStore", "MetadataState", "ObjectDataStore", "PeerTransport", "Raft",
+                "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Engine/Engines",
+            [
+                "BodyIdentity", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "Logging", "Metrics",
+                "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Engine/Replication",
+            [
+                "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore",
+                "MetadataState", "ObjectDataStore", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "Logging", "Metrics",
+                "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Engine/RustFSMetadata",
+            [
+                "Addresses", "Backup", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore", "MetadataState",
+                "PeerTransport", "Raft", "ReplicaCore", "Replication", "TextFormats", "Crypto", "Logging", "NIOCore",
+                "NIOPosix",
+            ]),
+
+        module("Sources/Access/AccessPolicy", ["TextFormats"]),
+        module(
+            "Sources/Access/Authorization",
+            [
+                "AccessPolicy", "Addresses", "Engines", "IAM", "MetadataState", "Telemetry", "TextFormats", "Crypto", "Logging",
+                "NIOCore",
+            ]),
+        module("Sources/Access/IAM", ["AccessPolicy", "TextFormats"]),
+        module("Sources/Access/OpenID", ["Addresses", "TextFormats", "WebRequests", "Crypto", "CryptoExtras", "Logging"]),
+
+        module(
+            "Sources/Interfaces/AdminAPI",
+            [
+                "Addresses", "AdminDocuments", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore", "Telemetry",
+                "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+            ]),
+        module("Sources/Interfaces/AdminDocuments"),
+        module("Sources/Interfaces/CConsolePages"),
+        module(
+            "Sources/Interfaces/GRPCAPI",
+            [
+                "AccessPolicy", "Authorization", "Engines", "GRPCServer", "HTTP1Server", "MetadataState", "SharedOperations",
+                "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHPACK", "SwiftProtobuf",
+            ]),
+        module(
+            "Sources/Interfaces/GRPCServer",
+            ["HTTP1Server", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL", "SwiftProtobuf"]),
+        module(
+            "Sources/Interfaces/HTTP1Server",
+            ["Addresses", "SavedFiles", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+        module(
+            "Sources/Interfaces/Migration",
+            [
+                "Addresses", "Authorization", "BodyIdentity", "Engines", "MetadataState", "S3API", "SharedOperations",
+                "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+            ]),
+        module(
+            "Sources/Interfaces/Notifications",
+            [
+                "Addresses", "Authorization", "Checksum", "Engines", "MetadataState", "S3API", "SharedOperations",
+                "TextFormats", "WebRequests", "Crypto", "Logging",
+            ]),
+        module(
+            "Sources/Interfaces/S3API",
+            [
+                "AccessPolicy", "Addresses", "Authorization", "Checksum", "Engines", "HTTP1Server", "IAM", "MetadataState",
+                "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
+            ]),
+        module(
+            "Sources/Interfaces/SharedOperations",
+            [
+                "AccessPolicy", "Authorization", "BodyIdentity", "Checksum", "Engines", "MetadataState", "TextFormats",
+                "Crypto", "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Interfaces/WebConsole",
+            [
+                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "CConsolePages", "Engines",
+                "HTTP1Server", "IAM", "OpenID", "S3API", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging",
+                "NIOCore", "NIOHTTP1",
+            ]),
+
+        .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
+        program(
+            "Sources/Programs/rustfs-admin",
+            [
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "SavedFiles", "Telemetry",
+                "TextFormats", "WebRequests", "ArgumentParser", "NIOHTTP1", "NIOSSL",
+            ]),
+        program(
+            "Sources/Programs/rustfs-metadata",
+            [
+                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyReplication",
+                "CJemalloc", "Engines", "FileAccess", "GRPCAPI", "GRPCServer", "HTTP1Server", "IAM", "KeyValueStore",
+                "MetadataState", "Migration", "Notifications", "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication",
+                "RustFSMetadata", "S3API", "SavedFiles", "ServerSettings", "SharedOperations", "Telemetry", "TextFormats",
+                "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL",
+                "ServiceLifecycle", "UnixSignals",
+            ]),
+        program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
+
+        module("Sources/Testing/FileAccessTestKit", ["FileAccess"]),
+        module(
+            "Sources/Testing/SimulationKit",
+            [
+                "BodyIdentity", "BodyReplication", "Checksum", "FileAccess", "FileAccessTestKit", "KeyValueStore",
+                "MetadataState", "Raft", "RaftStorage", "ReplicaCore", "Crypto", "NIOCore",
+            ]),
+
+        program("Benchmarks/http-baseline", ["ArgumentParser", "NIOCore", "NIOHTTP1", "NIOPosix"]),
+        program("Benchmarks/http-constant", ["HTTP1Server", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
+        program("Benchmarks/raft-core", ["Raft", "ArgumentParser"]),
+        program("Benchmarks/raft-log", ["FileAccess", "Raft", "RaftStorage", "ArgumentParser"]),
+        program("Benchmarks/s3-load", ["ArgumentParser", "Crypto", "NIOCore", "NIOPosix"]),
+
+        module("Tests/KeyValueStoreTestKit", ["KeyValueStore", "RandomTestKit"]),
+        module("Tests/LogTestKit", ["Logging"]),
+        module("Tests/RandomTestKit"),
+        module("Tests/ReplicaTestKit", ["KeyValueStore", "MetadataState", "Raft", "ReplicaCore", "NIOCore"]),
+        module("Tests/ServerTestKit"),
+
+        tests("Tests/AccessPolicyTests", ["AccessPolicy", "RandomTestKit"]),
+        tests("Tests/AddressesTests", ["Addresses", "NIOCore"]),
+        tests(
+            "Tests/AdminAPITests",
+            [
+                "AdminAPI", "AdminDocuments", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore", "Telemetry",
+                "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
+            ]),
+        tests("Tests/AdminDocumentsTests", ["AdminDocuments"]),
+        tests("Tests/AuthorizationTests", ["AccessPolicy", "Authorization", "MetadataState"]),
+        tests(
+            "Tests/BackupTests",
+            [
+                "Backup", "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore",
+                "MetadataState", "ObjectDataStore", "Raft", "RaftStorage", "ReplicaCore", "Replication", "Logging", "NIOCore",
+            ]),
+        tests("Tests/BodyReplicationTests", ["BodyIdentity", "BodyReplication", "ReplicaCore", "NIOCore"]),
+        tests("Tests/ChecksumTests", ["Checksum"]),
+        tests("Tests/ConnectionFailuresTests", ["ConnectionFailures", "NIOCore"]),
+        tests(
+            "Tests/EnginesTests",
+            [
+                "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "LogTestKit", "MetadataState",
+                "RandomTestKit", "Crypto", "Logging", "NIOCore",
+            ]),
+        tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
+        tests("Tests/GRPCAPITests", ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "SwiftProtobuf"]),
+        tests(
+            "Tests/GRPCServerTests",
+            [
+                "GRPCServer", "HTTP1Server", "ServerTestKit", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOPosix",
+                "NIOSSL", "SwiftProtobuf",
+            ]),
+        tests(
+            "Tests/HTTP1ServerTests",
+            ["Addresses", "HTTP1Server", "ServerTestKit", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+        tests("Tests/IAMTests", ["AccessPolicy", "IAM"]),
+        tests("Tests/KeyValueStoreTests", ["KeyValueStore", "KeyValueStoreTestKit"]),
+        tests(
+            "Tests/MetadataStateTests",
+            ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "RandomTestKit", "Crypto", "NIOCore"]),
+        tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "TextFormats", "NIOHTTP1"]),
+        tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
+        tests(
+            "Tests/NotificationsTests",
+            ["Engines", "MetadataState", "Notifications", "S3API", "TextFormats", "Logging", "NIOCore"]),
+        tests(
+            "Tests/ObjectDataStoreTests",
+            [
+                "BodyIdentity", "Checksum", "FileAccess", "FileAccessTestKit", "ObjectDataStore", "RandomTestKit", "Logging",
+                "NIOCore", "NIOPosix",
+            ]),
+        tests(
+            "Tests/OpenIDTests",
+            ["Addresses", "OpenID", "Crypto", "CryptoExtras", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
+        tests(
+            "Tests/PeerTransportTests",
+            ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix"]),
+        tests(
+            "Tests/RaftStorageTests", ["Checksum", "FileAccess", "FileAccessTestKit", "Raft", "RaftStorage", "RandomTestKit"]),
+        tests("Tests/RaftTests", ["Raft"]),
+        tests(
+            "Tests/ReplicaCoreTests",
+            [
+                "BodyIdentity", "KeyValueStore", "MetadataState", "Raft", "RandomTestKit", "ReplicaCore", "ReplicaTestKit",
+                "NIOCore",
+            ]),
+        tests(
+            "Tests/ReplicationTests",
+            [
+                "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "FileAccessTestKit",
+                "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore",
+                "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
+            ]),
+        tests("Tests/RustFSMetadataTests", ["RustFSMetadata", "Logging"]),
+        tests(
+            "Tests/S3APITests",
+            [
+                "Authorization", "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "HTTP1Server",
+                "LogTestKit", "MetadataState", "ObjectDataStore", "RandomTestKit", "S3API", "SharedOperations", "Telemetry",
+                "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+            ]),
+        tests("Tests/SavedFilesTests", ["SavedFiles", "NIOSSL"]),
+        tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
+        tests("Tests/SharedOperationsTests", ["Authorization", "MetadataState", "SharedOperations"]),
+        tests("Tests/SimulationKitTests", ["Raft", "SimulationKit"]),
+        tests("Tests/TelemetryTests", ["Telemetry", "Logging", "Metrics"]),
+        tests("Tests/TextFormatsTests", ["RandomTestKit", "TextFormats"]),
+        tests("Tests/TidyTests"),
+        tests("Tests/WebConsoleTests", ["S3API", "Telemetry", "WebConsole", "Metrics"]),
+        tests(
+            "Tests/WebRequestsTests",
+            ["Addresses", "ConnectionFailures", "NameLookup", "WebRequests", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     ],
     swiftLanguageModes: [.v6],
     cxxLanguageStandard: .cxx17
 )
 
-var nioCore: Target.Dependency { .product(name: "NIOCore", package: "swift-nio") }
+/// The modules that we use of each package.
+func products() -> [String: [String]] {
+    [
+        "Yams": ["Yams"],
+        "async-http-client": ["AsyncHTTPClient"],
+        "swift-argument-parser": ["ArgumentParser"],
+        "swift-crypto": ["Crypto", "CryptoExtras"],
+        "swift-log": ["Logging"],
+        "swift-metrics": ["CoreMetrics", "Metrics"],
+        "swift-nio": ["NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOTLS"],
+        "swift-nio-http2": ["NIOHPACK", "NIOHTTP2"],
+        "swift-nio-ssl": ["NIOSSL"],
+        "swift-protobuf": ["SwiftProtobuf"],
+        "swift-service-lifecycle": ["ServiceLifecycle", "UnixSignals"],
+    ]
+}
+
+func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+
+func dependencies(_ imports: [String]) -> [Target.Dependency] {
+    imports.map { module in
+        products().first { $0.value.contains(module) }.map { .product(name: module, package: $0.key) } ?? .byName(name: module)
+    }
+}
+
+func module(_ path: String, _ imports: [String] = []) -> Target {
+    .target(name: name(path), dependencies: dependencies(imports), path: path)
+}
+
+func program(_ path: String, _ imports: [String]) -> Target {
+    .executableTarget(name: name(path), dependencies: dependencies(imports), path: path)
+}
+
+func tests(_ path: String, _ imports: [String] = []) -> Target {
+    .testTarget(name: name(path), dependencies: dependencies(imports), path: path)
+}
+
+for target in package.targets {
+    if target.name == "CConsolePages" { target.exclude = ["pages"] }
+    if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
+}
 
 // Both programs know their commit, and have the standard library inside: calls into it cost less, and they run where no toolchain is.
 for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains(target.name) {
@@ -506,7 +345,7 @@ for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains
     ]
 }
 
-// The server's code is laid out by a profile (docs/decisions/0022-code-layout.md).
+// The server is linked so that script/bolt can lay out its code (docs/decisions/0022-code-layout.md).
 for target in package.targets where target.name == "rustfs-metadata" {
     target.exclude = ["profile.yaml.gz"]
     target.linkerSettings?.append(
@@ -527,10 +366,22 @@ where ![.system, .plugin].contains(target.type) && !["CChecksum", "CConsolePages
             .treatAllWarnings(as: .error),
         ]
     // Its decoder holds a span, and a page lends its keys as spans.
-    if target.name == "Metadata" { target.swiftSettings?.append(.enableExperimentalFeature("Lifetimes")) }
+    if target.name == "MetadataState" { target.swiftSettings?.append(.enableExperimentalFeature("Lifetimes")) }
     // Marks do not get through the macros of Swift Testing. Tests run with the library's checks on instead (script/sanitize).
     if target.type != .test { target.swiftSettings?.append(.strictMemorySafety()) }
-    // To optimize tests takes most of their compiler's time, and what they test is optimized. These compare it with models, and compute a lot.
-    let models = ["KeyValueStoreTests", "MetadataTests", "ObjectDataStoreTests", "RaftStorageTests", "RaftTests"]
-    if target.type == .test, !models.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+    // Optimizing most tests would take longer than it saves, and the code that they test is optimized anyway. These process many bytes.
+    let optimized = ["KeyValueStoreTests", "ObjectDataStoreTests", "RaftStorageTests"]
+    if target.type == .test, !optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+}
+
+// SwiftPM links all tests into one program. The scripts set this variable to build only some targets and their dependencies.
+if let names = Context.environment["RUSTFS_ONLY_TARGETS"] {
+    var needed: Set<String> = []
+    var pending = names.split(separator: " ").map(String.init)
+    while let next = pending.popLast() {
+        guard needed.insert(next).inserted, let target = package.targets.first(where: { $0.name == next }) else { continue }
+        for case .byNameItem(let name, _) in target.dependencies { pending.append(name) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll()
 }

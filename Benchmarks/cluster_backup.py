@@ -9,7 +9,7 @@ import urllib.request
 from cluster_faults import Faults, OpenLoad, address, saturation
 from cluster_rates import BUCKET, create_bucket
 from clusters import Cluster
-from figures import BINARIES, MIB, say
+from figures import MIB, SERVER, say
 from s3_client import S3Client
 
 SHARE = 0.4
@@ -47,7 +47,7 @@ class Backup(Faults):
 
     def program(self, what, *arguments):
         begin = time.monotonic()
-        subprocess.run([BINARIES / "rustfs-metadata", *arguments], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([SERVER, *arguments], check=True, stdout=subprocess.DEVNULL)
         self.add(f"Snapshot: {what} in", time.monotonic() - begin, "s")
 
     def write(self, cluster, member, path, with_data):
@@ -85,7 +85,7 @@ class Backup(Faults):
             say(f"   p99 alone {before[-1]:.1f} ms, beside {during[-1]:.1f} ms")
         seen = json.loads(
             subprocess.run(
-                [BINARIES / "rustfs-metadata", "snapshot", "inspect", "--path", path, "--output", "json", "--quick"], check=True,
+                [SERVER, "snapshot", "inspect", "--path", path, "--output", "json", "--quick"], check=True,
                 stdout=subprocess.PIPE).stdout)
         ratio = statistics.median(one / other for one, other in zip(during, before))
         self.add(f"Snapshot {what}: {seen['objects']} objects in", statistics.median(spent), "s")

@@ -13,7 +13,7 @@ import time
 import urllib.error
 import urllib.request
 
-from figures import BINARIES, processor_seconds, resident_bytes
+from figures import SERVER, processor_seconds, resident_bytes
 from proxy import Proxy
 
 # Hardly anything here speaks gRPC, and several servers run at once.
@@ -123,7 +123,7 @@ class Processes:
 class Cluster(Processes):
     """Nodes of this server; `replication` and `raft` are keys of the configuration."""
 
-    binary = BINARIES / "rustfs-metadata"
+    binary = SERVER
 
     def __init__(self, directory, count=3, engine="replicated", raft=None, speaks_grpc=False, has_users=False, **replication):
         super().__init__(directory, count)

@@ -22,7 +22,7 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from clusters import Cluster  # noqa: E402
-from figures import BINARIES, CONNECTIONS, finish_load, load, load_command, require_spare_keys, say, start_load  # noqa: E402
+from figures import CONNECTIONS, SERVER, finish_load, load, load_command, require_spare_keys, say, start_load  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 from users import populate  # noqa: E402
 
@@ -132,7 +132,7 @@ def main():
             continue
         with contextlib.ExitStack() as stack:
             directory, objects = pathlib.Path(options.directory), max(KEYS, options.objects)
-            this = Side(stack, directory / "this", BINARIES / "rustfs-metadata", nodes, objects, has_users=options.users)
+            this = Side(stack, directory / "this", SERVER, nodes, objects, has_users=options.users)
             other = Side(stack, directory / "other", options.binary.resolve(), nodes, objects, has_users=False)
             for kind in kinds:
                 rates, costs = [], []

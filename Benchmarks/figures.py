@@ -7,6 +7,8 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 BINARIES = ROOT / ".build" / "release"
+# script/bolt writes the server that is measured.
+SERVER = ROOT / ".build" / "bolt" / "rustfs-metadata"
 TICKS = os.sysconf("SC_CLK_TCK")
 MIB = 1 << 20
 CONNECTIONS = 64

@@ -24,9 +24,9 @@ from figures import BINARIES, load, say  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
 TABLE = pathlib.Path(__file__).with_name("instructions.txt")
-PROFILE = ROOT / "Sources" / "rustfs-metadata" / "profile.yaml.gz"
-# The server before script/link has laid it out: its counts do not depend on the profile.
-LINKED = BINARIES / "rustfs-metadata.linked"
+PROFILE = ROOT / "Sources" / "Programs" / "rustfs-metadata" / "profile.yaml.gz"
+# The server before script/bolt has laid it out: its counts do not depend on the profile.
+LINKED = BINARIES / "rustfs-metadata"
 BUCKET = "bench"
 KEYS = 1500
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.

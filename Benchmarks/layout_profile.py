@@ -1,4 +1,4 @@
-"""Writes the profile by which script/link lays the server out (docs/decisions/0022-code-layout.md). Started by script/bench.
+"""Writes the profile by which script/bolt lays the server out (docs/decisions/0022-code-layout.md). Started by script/bench.
 
 The same loads run twice: under callgrind, which finds the functions that requests run, and on a server in which BOLT counts the
 jumps of these functions.
@@ -17,7 +17,7 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from clusters import Cluster  # noqa: E402
-from figures import BINARIES, load  # noqa: E402
+from figures import load  # noqa: E402
 from instructions import BUCKET, KEYS, LINKED, PROFILE, CountedCluster  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
@@ -122,9 +122,7 @@ def main():
         PROFILE.write_bytes(gzip.compress(profile(functions, work).encode(), mtime=0))
     finally:
         shutil.rmtree(work)
-    # SwiftPM does not know that the program depends on the profile.
-    (BINARIES / "rustfs-metadata").unlink()
-    print(f"{len(functions)} functions in {PROFILE.relative_to(ROOT)}; the next build lays the server out by them")
+    print(f"{len(functions)} functions in {PROFILE.relative_to(ROOT)}; script/bolt will lay the server out by them")
 
 
 if __name__ == "__main__":

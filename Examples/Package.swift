@@ -1,15 +1,26 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A package that uses the library as any other does.
+// This package uses the library the way yours would: through a git URL, next to other server-side packages. script/examples creates
+// the repository below from your checkout. In your own package, use the URL that you cloned rustfs-metadata from.
+let checkout = Context.packageDirectory.split(separator: "/").dropLast().joined(separator: "/")
+let library = Target.Dependency.product(name: "RustFSMetadata", package: "rustfs-metadata")
+
 let package = Package(
     name: "examples",
     dependencies: [
-        // In a package of your own: .package(url: "https://…/rustfs-metadata", branch: "main")
-        .package(name: "rustfs-metadata", path: "..")
+        .package(url: "file:///\(checkout)/.build/examples/rustfs-metadata.git", branch: "main"),
+        .package(url: "https://github.com/hummingbird-project/hummingbird", .upToNextMinor(from: "2.28.1")),
+        .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),
     ],
     targets: [
-        .executableTarget(name: "cluster", dependencies: [.product(name: "RustFSMetadata", package: "rustfs-metadata")]),
-        .executableTarget(name: "photos", dependencies: [.product(name: "RustFSMetadata", package: "rustfs-metadata")]),
+        .executableTarget(name: "cluster", dependencies: [library]),
+        .executableTarget(
+            name: "notes",
+            dependencies: [
+                library, .product(name: "AsyncHTTPClient", package: "async-http-client"),
+                .product(name: "Hummingbird", package: "hummingbird"),
+            ]),
+        .executableTarget(name: "photos", dependencies: [library]),
     ]
 )

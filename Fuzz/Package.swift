@@ -2,9 +2,9 @@
 import PackageDescription
 
 // Fuzz targets for what reads bytes from disks and networks. A package of its own, because everything in it is compiled with libFuzzer's
-// instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Backup`,
-// `GRPCServer`, `HTTPServer`, `KeyValueStore`, `Metadata`, `ObjectDataStore`, `PeerTransport`, `ReplicaCore` and `S3API` only to those that decoders need,
-// so that little else has to be compiled. `script/fuzz` builds and runs it.
+// instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Authorization`, `Backup`,
+// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `ReplicaCore`, `S3API` and
+// `SharedOperations` only to those that decoders need, so that little else has to be compiled. `script/fuzz` builds and runs it.
 let package = Package(
     name: "fuzz",
     dependencies: [.package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2"))],
@@ -16,32 +16,48 @@ let package = Package(
         .target(name: "CChecksum"),
         .target(name: "CInputTime"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
-        .target(name: "FileSystem"),
-        .target(name: "FileSystemTestKit", dependencies: ["FileSystem"]),
+        .target(name: "FileAccess"),
+        .target(name: "FileAccessTestKit", dependencies: ["FileAccess"]),
         .target(name: "GRPCServer", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
-        .target(name: "IAM", dependencies: ["AccessPolicy"]),
+        .target(name: "IAM", dependencies: ["AccessPolicy", "TextFormats"]),
         .target(name: "Raft"),
-        .target(name: "RaftStorage", dependencies: ["Checksum", "FileSystem", "Raft"]),
+        .target(name: "RaftStorage", dependencies: ["Checksum", "FileAccess", "Raft"]),
         .target(name: "KeyValueStore"),
-        .target(name: "StoredBodies", dependencies: ["Checksum"]),
+        .target(name: "BodyIdentity", dependencies: ["Checksum"]),
         .target(name: "TextFormats"),
-        .target(name: "ObjectDataStore", dependencies: ["Checksum", "FileSystem", "StoredBodies"]),
+        .target(name: "ObjectDataStore", dependencies: ["Checksum", "FileAccess", "BodyIdentity"]),
         .target(
-            name: "Metadata",
-            dependencies: ["KeyValueStore", "StoredBodies", .product(name: "NIOCore", package: "swift-nio")],
+            name: "MetadataState",
+            dependencies: ["KeyValueStore", "BodyIdentity", .product(name: "NIOCore", package: "swift-nio")],
             swiftSettings: [.enableExperimentalFeature("Lifetimes")]),
         .target(
             name: "Backup",
-            dependencies: ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"]),
-        .target(name: "ReplicaCore", dependencies: ["Checksum", "KeyValueStore", "Metadata", "Raft", "StoredBodies"]),
+            dependencies: ["Checksum", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "BodyIdentity"]),
+        .target(name: "ReplicaCore", dependencies: ["Checksum", "KeyValueStore", "MetadataState", "Raft", "BodyIdentity"]),
         .target(name: "PeerTransport", dependencies: ["Checksum", .product(name: "NIOCore", package: "swift-nio")]),
         .target(
-            name: "HTTPServer",
-            dependencies: [.product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio")]),
+            name: "HTTP1Server",
+            dependencies: [
+                "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+            ]),
+        .target(
+            name: "Authorization",
+            dependencies: [
+                "AccessPolicy", "Crypto", "IAM", "MetadataState", "TextFormats",
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
+        .target(
+            name: "SharedOperations",
+            dependencies: [
+                "Authorization", "Checksum", "Crypto", "MetadataState", "TextFormats",
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
         .target(
             name: "S3API",
             dependencies: [
-                "AccessPolicy", "Checksum", "Crypto", "HTTPServer", "IAM", "Metadata", "TextFormats",
+                "AccessPolicy", "Authorization", "Checksum", "Crypto", "HTTP1Server", "IAM", "MetadataState",
+                "SharedOperations", "TextFormats",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .target(name: "AdminDocuments"),
@@ -49,7 +65,7 @@ let package = Package(
         .executableTarget(
             name: "fuzz-grpc-messages", dependencies: ["GRPCServer", .product(name: "NIOCore", package: "swift-nio")]),
         .executableTarget(name: "fuzz-iam", dependencies: ["AccessPolicy", "IAM"]),
-        .executableTarget(name: "fuzz-log-reader", dependencies: ["FileSystem", "FileSystemTestKit", "Raft", "RaftStorage"]),
+        .executableTarget(name: "fuzz-log-reader", dependencies: ["FileAccess", "FileAccessTestKit", "Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-policy", dependencies: ["AccessPolicy"]),
         .executableTarget(name: "fuzz-record", dependencies: ["Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-configuration-change", dependencies: ["Raft"]),
@@ -59,25 +75,34 @@ let package = Package(
         .executableTarget(
             name: "fuzz-backup-file",
             dependencies: [
-                "Backup", "Checksum", "FileSystem", "FileSystemTestKit", "Metadata", "ObjectDataStore", "StoredBodies",
+                "Backup", "Checksum", "FileAccess", "FileAccessTestKit", "MetadataState", "ObjectDataStore", "BodyIdentity",
             ]),
         .executableTarget(
             name: "fuzz-peer-frames", dependencies: ["PeerTransport", .product(name: "NIOCore", package: "swift-nio")]),
         .executableTarget(
             name: "fuzz-s3-request",
             dependencies: [
-                "Crypto", "HTTPServer", "Metadata", "S3API", .product(name: "NIOCore", package: "swift-nio"),
+                "Authorization", "SharedOperations", "Crypto", "HTTP1Server", "MetadataState", "S3API", "TextFormats",
+                .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
-        .executableTarget(name: "fuzz-aws-chunked", dependencies: ["S3API", .product(name: "NIOCore", package: "swift-nio")]),
-        .executableTarget(name: "fuzz-form", dependencies: ["S3API", .product(name: "NIOCore", package: "swift-nio")]),
         .executableTarget(
-            name: "fuzz-ranges", dependencies: ["Metadata", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
+            name: "fuzz-aws-chunked", dependencies: ["Authorization", "S3API", .product(name: "NIOCore", package: "swift-nio")]),
+        .executableTarget(
+            name: "fuzz-form", dependencies: ["Authorization", "S3API", .product(name: "NIOCore", package: "swift-nio")]),
+        .executableTarget(
+            name: "fuzz-ranges",
+            dependencies: [
+                "SharedOperations", "MetadataState", "S3API", "TextFormats", .product(name: "NIOHTTP1", package: "swift-nio"),
+            ]),
         .executableTarget(
             name: "fuzz-migration-source",
-            dependencies: ["Crypto", "Metadata", "S3API", .product(name: "NIOHTTP1", package: "swift-nio")]),
+            dependencies: [
+                "SharedOperations", "Crypto", "MetadataState", "S3API", "TextFormats",
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+            ]),
         .executableTarget(
-            name: "fuzz-xml", dependencies: ["CLibXML2", "S3API"],
+            name: "fuzz-xml", dependencies: ["CLibXML2", "TextFormats"],
             swiftSettings: [.unsafeFlags(["-Xcc", "-I/usr/include/libxml2"])]),
         .executableTarget(
             name: "fuzz-peer-session",

@@ -5,15 +5,20 @@ info:
   license:
     name: Apache 2.0
   description: |
-    The administration interface of a node (`admin.address`). Any node answers. It forwards to the leader what only the leader can do.
+    The administration API of a node, served at `admin.address`. You can send a request to any node; it forwards leader-only
+    operations to the leader.
 
-    Pages without `security` are for every client that reaches the address, but for web pages in a browser: without TLS a request must be for a `Host`
-    that no stranger can have (admin.md), else the answer is 421 with the code `UnknownHost`. The operations ask for the token of `admin.token` or `admin.token_file`
-    (`Authorization: Bearer …`) or, where `admin.tls.client_ca_file` is set, for a client certificate. With neither configured they are open to this
-    machine alone, on a loopback address; elsewhere they answer 403. Each call leaves a line in the node's log.
+    Paths with an empty `security` list are open to every client that can reach the address. To keep web pages in a browser from
+    reading them, a request without TLS must have a `Host` that an outsider cannot own (see operations/admin.md). Otherwise the
+    response is 421 with the code `UnknownHost`.
 
-    Every failure is an `Error`. A refusal (404, 409, 503) has changed nothing, unless its message says so. 504 with the code
-    `UnknownOutcome` means that the command may still take effect. The same request, sent again, goes on from what was done.
+    All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
+    `admin.tls.client_ca_file` is set, a client certificate. If neither is configured, they are available only to the local
+    machine on a loopback address, and return 403 elsewhere. The node logs every call.
+
+    Every failure returns an `Error`. A rejected request (404, 409, 503) has changed nothing unless the message says otherwise.
+    504 with the code `UnknownOutcome` means that the command may still take effect. Sending the same request again resumes the
+    command where it left off.
 servers:
   - url: http://127.0.0.1:9100
 security:
@@ -22,44 +27,44 @@ security:
 paths:
   /:
     get:
-      summary: The list of pages, as text
+      summary: List the available pages as text
       security: []
       responses:
-        "200": { description: The list, content: { text/plain: { schema: { type: string } } } }
+        "200": { description: The list of pages, content: { text/plain: { schema: { type: string } } } }
         "421": { $ref: "#/components/responses/Error" }
   /metrics:
     get:
-      summary: Metrics for Prometheus
+      summary: Get Prometheus metrics
       security: []
       responses:
-        "200": { description: Prometheus' text format or OpenMetrics, content: { text/plain: { schema: { type: string } } } }
+        "200": { description: Metrics in the Prometheus text format or OpenMetrics, content: { text/plain: { schema: { type: string } } } }
         "421": { $ref: "#/components/responses/Error" }
   /health/live:
     get:
-      summary: 200 unless a fault has stopped the node and a restart may help
+      summary: Check liveness (200 unless a fault has stopped the node and a restart may help)
       security: []
       responses:
-        "200": { description: It runs, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
-        "503": { description: It should be restarted, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
+        "200": { description: The node is running, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
+        "503": { description: The node should be restarted, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
         "421": { $ref: "#/components/responses/Error" }
   /health/ready:
     get:
-      summary: 200 while the node serves S3
+      summary: Check readiness (200 while the node is serving S3 requests)
       security: []
       responses:
-        "200": { description: It serves, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
-        "503": { description: It does not, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
+        "200": { description: The node is ready, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
+        "503": { description: The node is not ready, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
         "421": { $ref: "#/components/responses/Error" }
   /version:
     get:
-      summary: The version of the program
+      summary: Get the program version
       security: []
       responses:
         "200": { description: The version, content: { application/json: { schema: { $ref: "#/components/schemas/Version" } } } }
         "421": { $ref: "#/components/responses/Error" }
   /metadata/status:
     get:
-      summary: The cluster as this node sees it
+      summary: Get the cluster status as this node sees it
       security: []
       responses:
         "200": { description: The status, content: { application/json: { schema: { $ref: "#/components/schemas/Status" } } } }
@@ -67,53 +72,57 @@ paths:
         "421": { $ref: "#/components/responses/Error" }
   /metadata/lag:
     get:
-      summary: How far each member is behind
+      summary: Get the replication lag of each member
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       responses:
-        "200": { description: How far they are, content: { application/json: { schema: { $ref: "#/components/schemas/Lag" } } } }
+        "200": { description: The lag of each member, content: { application/json: { schema: { $ref: "#/components/schemas/Lag" } } } }
         default: { $ref: "#/components/responses/Error" }
   /metadata/changes:
     get:
-      summary: What was changed, in the order of the log
+      summary: List changes in log order
       description: |
-        Ask again with the `position` of the answer as `after`, at any node: no change is missing, and none comes twice. `ChangesExpired`: the changes behind that
-        position are not kept any more. `HistoryChanged`: the state was replaced by that of a snapshot. List the buckets anew then, and go on from now.
+        To continue, pass the `position` from the response as `after` in the next request, to any node. No change is skipped or
+        repeated. `ChangesExpired` means that the changes after that position are no longer retained. `HistoryChanged` means
+        that the state was restored from a snapshot. In either case, list the buckets again and continue from the current
+        position.
       parameters:
-        - { name: after, in: query, description: "Changes behind this position. Without it: from now on.", schema: { type: string } }
-        - { name: from, in: query, description: "Begin with the oldest change that is kept.", schema: { type: string, enum: [oldest] } }
-        - { name: bucket, in: query, description: Only changes in this bucket., schema: { type: string } }
-        - { name: wait_ms, in: query, description: How long to wait for a change if there is none., schema: { type: integer, minimum: 0, maximum: 30000 } }
+        - { name: after, in: query, description: Return changes after this position. Defaults to the current position., schema: { type: string } }
+        - { name: from, in: query, description: Start with the oldest retained change., schema: { type: string, enum: [oldest] } }
+        - { name: bucket, in: query, description: Return only changes in this bucket., schema: { type: string } }
+        - { name: wait_ms, in: query, description: How long to wait for a change if none is available., schema: { type: integer, minimum: 0, maximum: 30000 } }
         - { $ref: "#/components/parameters/timeout" }
       responses:
         "200": { description: At most 1000 changes, content: { application/json: { schema: { $ref: "#/components/schemas/Changes" } } } }
         default: { $ref: "#/components/responses/Error" }
   /metadata/verify:
     get:
-      summary: The same as POST with an empty object, for earlier clients
-      description: Refused with `CrossSiteRequest` if a browser may have sent it for a page of another site.
+      summary: Equivalent to POST with an empty object; kept for older clients
+      description: Fails with `CrossSiteRequest` if a browser may have sent the request on behalf of another site.
       deprecated: true
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       responses:
-        "200": { description: The comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
+        "200": { description: The result of the comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
         default: { $ref: "#/components/responses/Error" }
     post:
-      summary: Compare the states of all members at one index of the log
+      summary: Compare the state of all members at one log index
       description: |
-        The leader appends an empty entry. Every member reports the digest of its state at that entry. With `deep`, every member also reads
-        all its records and computes the digest anew; give it a timeout that is long enough for that.
+        The leader appends an empty entry, and every member reports the digest of its state at that entry. With `deep`, every
+        member also reads all of its records and recomputes the digest, so set a timeout that is long enough.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
         content: { application/json: { schema: { type: object, additionalProperties: false, properties: { deep: { type: boolean, default: false } } } } }
       responses:
-        "200": { description: The comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
+        "200": { description: The result of the comparison, content: { application/json: { schema: { $ref: "#/components/schemas/Verification" } } } }
         default: { $ref: "#/components/responses/Error" }
   /metadata/nodes:
     post:
       summary: Add a node
       description: |
-        Start the node first, with an empty data directory and `metadata.replication.join: true`. It becomes a learner, gets the state and the bodies, and then
-        becomes a voter. If it does not catch up within half an hour (counted anew whenever it gets bodies), it is removed again: `DidNotCatchUp`.
+        Start the node first, with an empty data directory and `metadata.replication.join: true`. It joins as a learner,
+        receives the state and the object bodies, and is then promoted to a voter. If it does not catch up within half an hour,
+        it is removed again and the request fails with `DidNotCatchUp`. The half hour restarts whenever the node receives
+        bodies.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -123,14 +132,15 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/nodes/{id}:
     delete:
-      summary: Remove a node for good
+      summary: Remove a node permanently
       description: |
-        Refused with `LosesQuorum` if too few of the remaining voters are alive, and with `BodiesLacking` if a majority of them would not hold every large object.
+        Fails with `LosesQuorum` if too few of the remaining voters are alive, and with `BodiesLacking` if some large object
+        would not be held by a majority of them.
       parameters:
         - { $ref: "#/components/parameters/id" }
         - name: force
           in: query
-          description: Even if large objects or the living majority may be lost.
+          description: Remove the node even if large objects or the quorum may be lost.
           schema: { type: boolean, default: false }
         - { $ref: "#/components/parameters/timeout" }
       responses:
@@ -138,8 +148,8 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/nodes/{id}/replace:
     post:
-      summary: Replace a node by a new one in one joint change
-      description: The new node catches up as a learner first, as when it is added.
+      summary: Replace a node with a new one in a single joint configuration change
+      description: The new node first catches up as a learner, just as when a node is added.
       parameters:
         - { $ref: "#/components/parameters/id" }
         - { $ref: "#/components/parameters/timeout" }
@@ -163,7 +173,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/leadership:
     post:
-      summary: Transfer the leadership to another node
+      summary: Transfer leadership to another node
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -173,70 +183,76 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/snapshots:
     get:
-      summary: The progress of the newest snapshot file
+      summary: Get the progress of the most recent snapshot file
       parameters:
-        - { name: lost_from, in: query, description: "Skip this many entries of the list `lost`.", schema: { type: integer, minimum: 0, default: 0 } }
+        - { name: lost_from, in: query, description: Skip this many entries of the `lost` list., schema: { type: integer, minimum: 0, default: 0 } }
         - { $ref: "#/components/parameters/timeout" }
       responses:
-        "200": { description: How far it is, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
+        "200": { description: The progress of the export, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
         default: { $ref: "#/components/responses/Error" }
     post:
       summary: Write the state to a snapshot file
       description: |
-        The node that is asked writes the file on its machine, as the user that it runs as. It answers when it has begun. Before that it waits until it has every write that was
-        acknowledged before the request; without a leader the answer is 503 with the code `NoLeader`, unless `consistency` is `eventual`.
+        The node that receives the request writes the file on its own machine, as the user that it runs as. It first waits until
+        it has every write that was acknowledged before the request, and responds once it has started writing. Without a leader,
+        the response is 503 with the code `NoLeader`, unless `consistency` is `eventual`.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotFile" } } }
       responses:
-        "200": { description: How far it is, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
+        "200": { description: The progress of the export, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
         default: { $ref: "#/components/responses/Error" }
   /metadata/restores:
     get:
-      summary: The progress of the newest restore
+      summary: Get the progress of the most recent restore
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       responses:
-        "200": { description: How far it is, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
+        "200": { description: The progress of the restore, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
         default: { $ref: "#/components/responses/Error" }
     post:
-      summary: Replace the state of the whole cluster by that of a snapshot file
-      description: The file is on the machine of the node that is asked. Answers when it has begun; nothing has changed until it is done.
+      summary: Restore the state of the whole cluster from a snapshot file
+      description: >-
+        The file must be on the machine of the node that receives the request. The node responds once the restore has started.
+        The state does not change until the restore completes.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/RestoreFile" } } }
       responses:
-        "200": { description: How far it is, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
+        "200": { description: The progress of the restore, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
         default: { $ref: "#/components/responses/Error" }
   /buckets/rewind:
     post:
-      summary: Make some keys of a bucket again what they were at a moment
+      summary: Rewind keys in a bucket to their state at an earlier time
       description: |
-        One request deals with up to 1,000 keys or takes some seconds, unless an object is very large. Go on with `after` and `index` from the answer, until that has no
-        `next`. A request can be sent again, whatever has become of it. What somebody has written since the entry `index` of the log stays.
+        Each request processes up to 1,000 keys or runs for a few seconds, unless an object is very large. To continue, send the
+        response's `next` as `after`, together with its `index`, until a response has no `next`. A request is safe to retry,
+        whatever its outcome. Objects written after the log entry `index` are left unchanged.
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/RewindRequest" } } }
       responses:
-        "200": { description: "What has become of these keys, or would.", content: { application/json: { schema: { $ref: "#/components/schemas/Rewind" } } } }
+        "200": { description: "The outcome for each key, or the expected outcome in a dry run.", content: { application/json: { schema: { $ref: "#/components/schemas/Rewind" } } } }
         default: { $ref: "#/components/responses/Error" }
   /iam:
     post:
-      summary: Perform an action of AWS IAM's API
+      summary: Perform an AWS IAM API action
       description: |
-        Actions, parameters and results are those of IAM (version 2010-05-08) and STS. An account's root user performs them, and may do everything.
-        CreateAccessKey also takes `AccessKeyId`, `SecretAccessKey`, `ExpirationDate` and `Description`.
+        The actions, parameters and results are those of IAM (version 2010-05-08) and STS. Actions run as the account's root
+        user, which has full access. CreateAccessKey also accepts `AccessKeyId`, `SecretAccessKey`, `ExpirationDate` and
+        `Description`.
 
-        `ResetSealingKey` is ours and has no parameters: after the loss of the master key it ends the access keys of all users, in every account, and all sessions.
+        `ResetSealingKey` is an extension that takes no parameters. Use it after the master key has been lost. It invalidates
+        the access keys of all users in every account, and all sessions.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/Access" } } }
       responses:
-        "200": { description: It is done., content: { application/json: { schema: { $ref: "#/components/schemas/AccessResult" } } } }
+        "200": { description: The action succeeded., content: { application/json: { schema: { $ref: "#/components/schemas/AccessResult" } } } }
         default:
-          description: It is not done; the code says why.
+          description: The action did not complete. The code gives the reason.
           content: { application/json: { schema: { $ref: "#/components/schemas/AccessError" } } }
 components:
   securitySchemes:
@@ -247,19 +263,20 @@ components:
       name: id
       in: path
       required: true
-      description: A node's id.
+      description: The id of a node.
       schema: { $ref: "#/components/schemas/NodeID" }
     timeout:
       name: timeout_ms
       in: query
-      description: After so many milliseconds the answer is `UnknownOutcome`. What was begun goes on.
+      description: >-
+        After this many milliseconds, the request returns `UnknownOutcome`. An operation that has already started continues.
       schema: { type: integer, minimum: 1, maximum: 86400000, default: 60000 }
   responses:
     Done:
-      description: It is done.
+      description: The operation succeeded.
       content: { application/json: { schema: { $ref: "#/components/schemas/Outcome" } } }
     Error:
-      description: It is not done; the code says why.
+      description: The operation did not complete. The code gives the reason.
       content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
   schemas:
     Access:
@@ -267,30 +284,31 @@ components:
       required: [action]
       additionalProperties: false
       properties:
-        action: { type: string, description: "Such as CreateUser." }
-        parameters: { type: object, additionalProperties: { type: string }, description: "As IAM names them: UserName, Tags.member.1.Key." }
-        account: { type: string, description: "The canonical id, display name or number of an account of the configuration. Default: the root account." }
+        action: { type: string, description: "The name of the action, such as CreateUser." }
+        parameters: { type: object, additionalProperties: { type: string }, description: "The parameters under their IAM names, such as UserName or Tags.member.1.Key." }
+        account: { type: string, description: "The canonical id, display name or number of a configured account. Defaults to the root account." }
     AccessResult:
       type: object
       additionalProperties: true
-      description: The result of the action, as IAM names its fields. Lists are arrays, times are texts like 2030-12-31T23:59:59Z.
+      description: >-
+        The result of the action, with IAM's field names. Lists are arrays, and times are strings such as 2030-12-31T23:59:59Z.
     AccessError:
       type: object
       required: [code, message]
       additionalProperties: false
       properties:
-        code: { type: string, description: "IAM's, NoSuchAccount, or one of those of Error." }
+        code: { type: string, description: "An IAM error code, NoSuchAccount, or one of the codes of Error." }
         message: { type: string }
     SnapshotFile:
       type: object
       required: [path]
       additionalProperties: false
       properties:
-        path: { type: string, description: "Absolute path of a file that does not exist yet." }
-        with_data: { type: boolean, default: false, description: "Include the bodies of objects above 128 KiB." }
-        skip_lost: { type: boolean, default: false, description: "Leave out the objects whose bodies are missing or damaged, instead of failing. Needs with_data." }
-        rate_mib: { type: integer, minimum: 1, maximum: 100000, description: "Write at most this many MiB a second." }
-        consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual the file has the state of the node, which may miss the newest writes. That needs no leader." }
+        path: { type: string, description: The absolute path of a file that does not exist yet. }
+        with_data: { type: boolean, default: false, description: Include the bodies of objects larger than 128 KiB. }
+        skip_lost: { type: boolean, default: false, description: Skip objects whose bodies are missing or damaged instead of failing. Requires with_data. }
+        rate_mib: { type: integer, minimum: 1, maximum: 100000, description: Write at most this many MiB per second. }
+        consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual, the file contains the node's local state, which may lack the latest writes. No leader is required in that case." }
     SnapshotExport:
       type: object
       required: [path, with_data, state, bytes_done, bytes_total]
@@ -299,16 +317,16 @@ components:
         path: { type: string }
         with_data: { type: boolean }
         state: { type: string, enum: [running, done, failed] }
-        index: { type: integer, minimum: 0, description: The last entry of the log that is in it. }
+        index: { type: integer, minimum: 0, description: The index of the last log entry that the file includes. }
         bytes_done: { type: integer, minimum: 0 }
-        bytes_total: { type: integer, minimum: 0, description: 0 until it is known. }
-        id: { type: string, description: Names what the file contains; once it is whole. }
-        error: { type: string, description: Why it failed. }
-        bodies_omitted: { type: integer, minimum: 1, description: Large bodies that a file without data lacks. }
-        lost_count: { type: integer, minimum: 1, description: Objects that skip_lost has left out; once it is done. }
+        bytes_total: { type: integer, minimum: 0, description: "0 until the total is known." }
+        id: { type: string, description: Identifies the file's contents. Present once the file is complete. }
+        error: { type: string, description: The reason for the failure. }
+        bodies_omitted: { type: integer, minimum: 1, description: The number of large bodies omitted from a file written without data. }
+        lost_count: { type: integer, minimum: 1, description: The number of objects skipped because of skip_lost. Present once the export is done. }
         lost:
           type: array
-          description: At most 500 of them, from lost_from on. Not in the status.
+          description: Up to 500 of the skipped objects, starting at lost_from. Not included in the cluster status.
           items:
             type: object
             required: [bucket, key, size]
@@ -318,14 +336,14 @@ components:
               key: { type: string }
               size: { type: integer, minimum: 0 }
               version_id: { type: string }
-              upload_id: { type: string, description: "With part_number instead of version_id, for a part of an unfinished upload." }
+              upload_id: { type: string, description: "For a part of an incomplete upload, this field and part_number replace version_id." }
               part_number: { type: integer, minimum: 1 }
     RestoreFile:
       type: object
       required: [path]
       additionalProperties: false
       properties:
-        path: { type: string, description: Absolute. }
+        path: { type: string, description: The absolute path of the snapshot file. }
     Restore:
       type: object
       required: [path, state, bytes_done, bytes_total]
@@ -333,33 +351,33 @@ components:
       properties:
         path: { type: string }
         state: { type: string, enum: [running, done, failed] }
-        phase: { type: string, enum: [verifying, comparing, sending, applying], description: "While it runs, what is done now." }
-        id: { type: string, description: Names the snapshot; once it is known. }
-        bytes_done: { type: integer, minimum: 0, description: Within the phase. }
-        bytes_total: { type: integer, minimum: 0, description: 0 where it is not known. }
-        entry: { type: integer, minimum: 1, description: "The entry of the log from which on the state is the snapshot's; once it is done." }
-        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, YoungerCluster, BodiesMissing, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "Why it failed. With UnknownOutcome it may happen yet, or have happened; else nothing has changed." }
-        error: { type: string, description: "The same, for a person." }
+        phase: { type: string, enum: [verifying, comparing, sending, applying], description: "The current phase, while the restore is running." }
+        id: { type: string, description: Identifies the snapshot. Present once it is known. }
+        bytes_done: { type: integer, minimum: 0, description: The bytes processed in the current phase. }
+        bytes_total: { type: integer, minimum: 0, description: "0 if the total is not known." }
+        entry: { type: integer, minimum: 1, description: The log entry at which the snapshot's state took effect. Present once the restore is done. }
+        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, YoungerCluster, BodiesMissing, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "The reason for the failure. With UnknownOutcome, the restore may have taken effect or may still do so. With any other code, nothing has changed." }
+        error: { type: string, description: A human-readable reason for the failure. }
     RewindRequest:
       type: object
       required: [bucket, to]
       additionalProperties: false
       properties:
         bucket: { type: string }
-        prefix: { type: string, default: "", description: Of the keys. }
-        to: { type: string, description: "A time like 2026-12-24T18:00:00Z, or an index of the log." }
-        index: { type: integer, minimum: 1, description: "As the first answer says. Without it, a rewind begins." }
-        after: { type: string, description: "The `next` of the last answer." }
-        perform: { type: boolean, default: false, description: Else the answer tells what would be done. }
+        prefix: { type: string, default: "", description: Rewind only keys with this prefix. }
+        to: { type: string, description: "A time such as 2026-12-24T18:00:00Z, or a log index." }
+        index: { type: integer, minimum: 1, description: The index from the first response. Omit it to start a new rewind. }
+        after: { type: string, description: The `next` value from the previous response. }
+        perform: { type: boolean, default: false, description: "If false, the request is a dry run that only reports what would be done." }
     Rewind:
       type: object
       required: [index, keys]
       additionalProperties: false
       properties:
-        index: { type: integer, minimum: 1, description: "Where the log was when the rewind began. A rewind to it undoes this one." }
+        index: { type: integer, minimum: 1, description: The log index at which the rewind started. Rewinding to this index undoes the rewind. }
         keys:
           type: array
-          description: Without those that are as they were.
+          description: Keys that already match their earlier state are omitted.
           items:
             type: object
             required: [key, outcome, bytes]
@@ -369,14 +387,16 @@ components:
               outcome:
                 type: string
                 enum: [bring_back, replace, remove, written_meanwhile, unknown]
-                description: "The last two stay as they are: with `unknown` nobody can tell whether the object was there."
-              bytes: { type: integer, minimum: 0, description: "Of the object that was there, or else of the one that is removed." }
-        next: { type: string, description: There are more keys after this one. }
+                description: >-
+                  Keys with the last two outcomes are left unchanged. `unknown` means that the server cannot determine whether
+                  the object existed.
+              bytes: { type: integer, minimum: 0, description: "The size of the object at the target time or, if there was none, of the object that is removed." }
+        next: { type: string, description: Present if more keys follow this one. }
     NodeID: { type: integer, minimum: 1, maximum: 9223372036854775807 }
     HostAndPort:
       type: string
       maxLength: 255
-      description: "`host:port`, or `[::1]:port`: where the other nodes reach it."
+      description: The address at which the other nodes reach this node, as `host:port` or `[::1]:port`.
     Health:
       type: object
       required: [status]
@@ -461,7 +481,7 @@ components:
             - UnknownOutcome
             - UnsupportedMediaType
             - UnsupportedVersion
-        message: { type: string, description: "What is wrong, and what to do." }
+        message: { type: string, description: What went wrong and what to do about it. }
     Role: { type: string, enum: [leader, follower, candidate, learner, none] }
     PeerStatus: { type: string, enum: [healthy, unhealthy, lagging, unreachable, failed] }
     Changes:
@@ -491,7 +511,7 @@ components:
                   - bucket-changed
               time: { type: string }
               bucket: { type: string }
-              key: { type: string, description: "Missing: the change is one of the bucket." }
+              key: { type: string, description: Absent if the change applies to the bucket itself. }
               version_id: { type: string }
               size: { type: integer }
               etag: { type: string }
@@ -505,7 +525,7 @@ components:
                     key: { type: string }
                     value: { type: string }
               actor: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
-        position: { type: string, description: Everything up to here was told. }
+        position: { type: string, description: All changes up to this position have been reported. }
     Lag:
       type: object
       required: [node_id, commit_index, nodes]
@@ -536,7 +556,9 @@ components:
         verdict:
           type: string
           enum: [equal, incomplete, different]
-          description: "`incomplete`: those that have told their digest agree, but not all have told it or finished their check. `different`: digests differ, or a store is damaged."
+          description: >-
+            `incomplete` means that the reported digests agree, but some members have not reported a digest or finished their
+            check. `different` means that the digests differ or a store is damaged.
         nodes:
           type: array
           items:
@@ -546,11 +568,13 @@ components:
             properties:
               id: { $ref: "#/components/schemas/NodeID" }
               digest: { type: string, minLength: 32, maxLength: 32 }
-              agrees: { type: boolean, description: Whether it is the digest of most members; not there where no majority has one. }
+              agrees: { type: boolean, description: Whether this digest matches the majority's. Absent if no digest has a majority. }
               records:
                 type: string
                 enum: [sound, damaged, checking, unknown]
-                description: "Only with `deep`. `checking`: the time was over first. `unknown`: the member is not heard from."
+                description: >-
+                  Present only with `deep`. `checking` means that the timeout expired before the check finished. `unknown` means
+                  that the member is not responding.
     Status:
       type: object
       required: [node_id, state, term, commit_index, applied_index, last_index, version, supported_version, digest, nodes, bodies]
@@ -558,7 +582,7 @@ components:
       properties:
         snapshot_export: { $ref: "#/components/schemas/SnapshotExport" }
         restore: { $ref: "#/components/schemas/Restore" }
-        program_version: { type: string, description: "Of the node that answers, with its commit." }
+        program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }
         node_id: { $ref: "#/components/schemas/NodeID" }
         state: { type: string, enum: [forming, waiting, recovering, ready, stopped] }
@@ -569,8 +593,8 @@ components:
         applied_index: { type: integer, minimum: 0 }
         last_index: { type: integer, minimum: 0 }
         version: { type: integer, minimum: 0 }
-        supported_version: { type: integer, minimum: 0, description: The newest cluster version that the node knows. }
-        digest: { type: string, description: Of the state at `applied_index`. Nodes with the same index have the same digest. }
+        supported_version: { type: integer, minimum: 0, description: The newest cluster version that the node supports. }
+        digest: { type: string, description: The digest of the state at `applied_index`. Nodes at the same index have the same digest. }
         nodes:
           type: array
           items:
@@ -588,7 +612,7 @@ components:
               bodies_missing: { type: integer, minimum: 0 }
               bodies_missing_bytes: { type: integer, minimum: 0 }
               disk_free_bytes: { type: integer, minimum: 0 }
-              connection_error: { type: string, description: Why the node that answers has no connection to the member. }
+              connection_error: { type: string, description: Why the responding node has no connection to this member. }
               problems:
                 type: array
                 description: Why the member is not healthy. docs/operations/monitor.md lists the codes.
@@ -601,7 +625,7 @@ components:
                     message: { type: string }
         operation:
           type: object
-          description: The operation on the members that is under way; only the leader knows of it.
+          description: The membership operation in progress. Only the leader reports it.
           required: [kind, node, step, step_ms]
           additionalProperties: false
           properties:
@@ -612,14 +636,14 @@ components:
             step_ms: { type: integer, minimum: 0 }
         store:
           type: object
-          description: What this node knows of its own key-value store.
+          description: The condition of this node's own key-value store.
           required: [checking, rebuilds]
           additionalProperties: false
           properties:
-            damage: { type: string, description: What a check has found; not there while the store is sound. }
+            damage: { type: string, description: The damage that a check found. Absent while the store is intact. }
             checking: { type: boolean }
-            checked_ms_ago: { type: integer, minimum: 0, description: Not there before the first check of this store has ended. }
-            rebuilds: { type: integer, minimum: 0, description: Since the start. }
+            checked_ms_ago: { type: integer, minimum: 0, description: Absent until the first check of this store has finished. }
+            rebuilds: { type: integer, minimum: 0, description: The number of rebuilds since the node started. }
         bodies:
           type: object
           required: [missing, missing_bytes, unnamed, repaired, repaired_bytes, damaged_blocks, repaired_blocks, abandoned]

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Installs Debian packages by name, for the scripts beside this file. Sourced, not run.
+# Functions that install Debian packages and build this package. The other scripts source this file.
 
 # install_packages NAME...: installs those of the packages that are missing.
 install_packages() {
@@ -32,7 +32,6 @@ install_packages() {
 # What the Swift toolchain needs from Debian 12 to compile and link this package.
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
 build_packages=(librocksdb-dev libjemalloc-dev libxxhash-dev libxml2 zlib1g-dev libstdc++-12-dev libc6-dev binutils git)
-if [[ $(uname -m) == x86_64 ]]; then build_packages+=(bolt-19); fi
 
 # make_venv DIRECTORY REQUIREMENTS: a Python environment with these packages, made anew when the list has changed.
 make_venv() {
@@ -66,34 +65,36 @@ build_quietly() {
     return "$status"
 }
 
-# make_package DIRECTORY SOURCES TARGET...: a package in DIRECTORY with these targets and what they need, and nothing else to build. Its
-# folders are links to those of the checkout SOURCES; some tests compare the code with its documents.
-make_package() {
-    local package=$1 sources=$2 folder
-    shift 2
-    mkdir -p "$package"
-    for folder in Sources Tests docs ops script; do ln -sfn "$sources/$folder" "$package/$folder"; done
-    {
-        cat "$sources/Package.swift"
-        printf '\nvar needed: Set<String> = ['
-        printf '"%s", ' "$@"
-        cat <<'END'
-]
-while true {
-    let count = needed.count
-    for target in package.targets where needed.contains(target.name) {
-        for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
-    }
-    if needed.count == count { break }
+# build_release ARGUMENT...: builds in .build/release. It passes no compiler flags, so that a plain `swift build -c release` can share
+# that folder without recompiling everything.
+build_release() { build_quietly -c release "$@"; }
+
+# build_programs NAME...
+build_programs() {
+    local name
+    for name in "$@"; do build_release --product "$name"; done
 }
-package.targets.removeAll { !needed.contains($0.name) }
-package.products.removeAll()
-END
-    } >"$package/Package.swift.new"
-    # Unchanged, it keeps its date, and nothing is built anew.
-    if cmp -s "$package/Package.swift.new" "$package/Package.swift"; then
-        rm "$package/Package.swift.new"
+
+# build_server: builds the server and sets `programs` to the directory that contains it. RUSTFS_BOLT=1 selects the server that the
+# packages ship (script/bolt).
+# shellcheck disable=SC2034  # Used by the scripts that source this file.
+build_server() {
+    if [[ ${RUSTFS_BOLT-} == 1 ]]; then
+        script/bolt
+        programs=$PWD/.build/bolt
     else
-        mv "$package/Package.swift.new" "$package/Package.swift"
+        build_programs rustfs-metadata
+        programs=$PWD/.build/release
     fi
+}
+
+# Debug builds are for quick turnaround, so they omit debug information and use the faster linker.
+# shellcheck disable=SC2034  # Used by the scripts that source this file.
+debug_flags=(-debug-info-format none -Xswiftc -use-ld=lld)
+
+# working_tree INDEX: stores the checkout, including uncommitted changes, as a git tree and prints its id. INDEX is a scratch file.
+working_tree() {
+    GIT_INDEX_FILE=$1 git read-tree HEAD
+    GIT_INDEX_FILE=$1 git add --all
+    GIT_INDEX_FILE=$1 git write-tree
 }

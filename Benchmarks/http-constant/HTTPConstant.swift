@@ -1,6 +1,6 @@
 import ArgumentParser
 import Glibc
-import HTTPServer
+import HTTP1Server
 import Logging
 import NIOCore
 import NIOHTTP1

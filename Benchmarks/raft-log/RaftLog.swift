@@ -1,5 +1,5 @@
 import ArgumentParser
-import FileSystem
+import FileAccess
 import Raft
 import RaftStorage
 

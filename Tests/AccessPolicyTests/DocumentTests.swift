@@ -38,7 +38,7 @@ struct DocumentTests {
             ("'Sid':'read-only_1',\(allow)", nil),
             ("\(allow),'Effect':'Deny'", "Duplicate field"),
             ("\(allow),'Principal':'*'", "should not specify a principal"),
-            ("\(allow),'Extra':1", "Unknown field Extra"), ("\(allow),'NotAction':'*'", "either Action or NotAction"),
+            ("\(allow),'Extra':1", "Unknown field Extra"), ("\(allow),'NotAction':'*'", "both Action and NotAction"),
             ("'Effect':'allow','Action':'*','Resource':'*'", "Invalid effect"), ("'Action':'*','Resource':'*'", "field Effect"),
             ("'Effect':'Allow','Resource':'*'", "field Action"), ("'Effect':'Allow','Action':'*'", "field Resource"),
             ("'Effect':'Allow','Action':[],'Resource':'*'", "must not be empty"),

@@ -101,7 +101,7 @@ struct EvaluationTests {
             "a service is named by its host", by: Principal(kind: .service("logging.s3.amazonaws.com"), userID: ""),
             bucket: bucket("{'Service':'logging.s3.amazonaws.com'}"), .allowed, byBucket),
 
-        Case("the root user needs no policy", by: Fixtures.root, .allowed, "the root user of the account may do s3:GetObject"),
+        Case("the root user needs no policy", by: Fixtures.root, .allowed, "the root user is allowed to perform s3:GetObject"),
         Case(
             "a bucket's policy can deny the root user", by: Fixtures.root, bucket: bucket("'*'", "Deny"), .explicitlyDenied,
             "denies"),

@@ -1,5 +1,5 @@
 import AdminAPI
-import HTTPServer
+import HTTP1Server
 import Logging
 import Metrics
 import NIOCore

@@ -1,5 +1,5 @@
 import AdminAPI
-import HTTPServer
+import HTTP1Server
 import LogTestKit
 import NIOHTTP1
 import Synchronization

@@ -1,8 +1,8 @@
 import AdminAPI
 import AdminDocuments
-import HTTPServer
+import HTTP1Server
 import LogTestKit
-import Metadata
+import MetadataState
 import NIOHTTP1
 import Raft
 import ReplicaCore
@@ -98,35 +98,36 @@ struct OperationTests {
 
     /// What is wrong, and a part of the sentence that says so.
     static let malformed: [(HTTPMethod, String, String?, String)] = [
-        (.POST, "/metadata/nodes", "", "The body is empty"), (.POST, "/metadata/nodes", "id=4", "The body is no JSON object"),
-        (.POST, "/metadata/nodes", "[]", "The body is no JSON object"),
-        (.POST, "/metadata/nodes", "{", "The body is no JSON object"),
+        (.POST, "/metadata/nodes", "", "The body is empty"),
+        (.POST, "/metadata/nodes", "id=4", "The body is not a JSON object"),
+        (.POST, "/metadata/nodes", "[]", "The body is not a JSON object"),
+        (.POST, "/metadata/nodes", "{", "The body is not a JSON object"),
         (.POST, "/metadata/nodes", "{}", "'id' is missing"), (.POST, "/metadata/nodes", "{\"id\":4}", "'address' is missing"),
         (.POST, "/metadata/nodes", "{\"address\":\"a:1\"}", "'id' is missing"),
-        (.POST, "/metadata/nodes", "{\"id\":\"4\",\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":0,\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":true,\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":-1,\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":4.5,\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":9223372036854775808,\"address\":\"a:1\"}", "'id' is no node's id"),
-        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":5}", "'address' must be a text"),
-        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":null}", "'address' must be a text"),
+        (.POST, "/metadata/nodes", "{\"id\":\"4\",\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":0,\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":true,\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":-1,\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":4.5,\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":9223372036854775808,\"address\":\"a:1\"}", "'id' is not a node id"),
+        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":5}", "'address' must be a string"),
+        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":null}", "'address' must be a string"),
         (.POST, "/metadata/nodes", "{\"id\":4,\"address\":\"host\"}", "has no port"),
-        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":\"host:0\"}", "no port from 1 to 65535"),
-        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":\"a:1\",\"role\":1}", "'role' is unknown; known here: id, address"),
+        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":\"host:0\"}", "a port from 1 to 65535"),
+        (.POST, "/metadata/nodes", "{\"id\":4,\"address\":\"a:1\",\"role\":1}", "'role' is unknown; valid fields: id, address"),
         (.POST, "/metadata/nodes?force=true", "{\"id\":4,\"address\":\"a:1\"}", "parameter 'force' is unknown"),
-        (.DELETE, "/metadata/nodes/x", nil, "'x' in the path is no node's id"),
-        (.DELETE, "/metadata/nodes/0", nil, "'0' in the path is no node's id"),
+        (.DELETE, "/metadata/nodes/x", nil, "'x' in the path is not a node id"),
+        (.DELETE, "/metadata/nodes/0", nil, "'0' in the path is not a node id"),
         (.DELETE, "/metadata/nodes/3?force=yes", nil, "force is 'yes'"),
         (.DELETE, "/metadata/nodes/3?force", nil, "'force' must have one value"),
         (.DELETE, "/metadata/nodes/3?force=true&force=true", nil, "'force' must have one value"),
         (.DELETE, "/metadata/nodes/3?timeout_ms=0", nil, "timeout_ms is '0'"),
         (.DELETE, "/metadata/nodes/3?timeout_ms=soon", nil, "timeout_ms is 'soon'"),
-        (.DELETE, "/metadata/nodes/3", "{}", "This takes no body"),
+        (.DELETE, "/metadata/nodes/3", "{}", "must not have a body"),
         (.POST, "/metadata/nodes/3/replace", "{\"id\":3,\"address\":\"a:1\"}", "cannot be replaced by a node with the same id"),
-        (.POST, "/metadata/nodes//replace", "{\"id\":4,\"address\":\"a:1\"}", "'' in the path is no node's id"),
-        (.PUT, "/metadata/nodes/3/address", "{\"id\":3,\"address\":\"a:1\"}", "'id' is unknown; known here: address"),
-        (.POST, "/metadata/leadership", "{\"id\":3}", "'id' is unknown; known here: to"),
+        (.POST, "/metadata/nodes//replace", "{\"id\":4,\"address\":\"a:1\"}", "'' in the path is not a node id"),
+        (.PUT, "/metadata/nodes/3/address", "{\"id\":3,\"address\":\"a:1\"}", "'id' is unknown; valid fields: address"),
+        (.POST, "/metadata/leadership", "{\"id\":3}", "'id' is unknown; valid fields: to"),
         (.POST, "/metadata/verify?timeout_ms=-1", "{}", "timeout_ms is '-1'"),
     ]
 

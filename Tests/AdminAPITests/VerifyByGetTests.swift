@@ -28,6 +28,6 @@ struct VerifyByGetTests {
         // The cluster of the bench answers `done`, which is no comparison.
         let bench = OperationBench()
         for _ in 1...3 { #expect(await bench.ask(.GET, "/metadata/verify").status == 500) }
-        #expect(bench.log.lines.count { $0.contains("The comparison has come to something else") } == 1)
+        #expect(bench.log.lines.count { $0.contains("The verification returned an unexpected result") } == 1)
     }
 }

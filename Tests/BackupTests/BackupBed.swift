@@ -1,15 +1,16 @@
 import Backup
-import FileSystem
+import BodyIdentity
+import Engines
+import FileAccess
 import Glibc
 import KeyValueStore
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import Raft
 import RaftStorage
 import ReplicaCore
 import Replication
-import StoredBodies
 import Testing
 
 let noLogger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
@@ -42,17 +43,17 @@ final class BackupBed: Sendable {
 
     // MARK: Engines
 
-    func openLocal(_ name: String, fileSystem: any FileSystem = POSIXFileSystem()) throws -> LocalMetadataEngine {
+    func openLocal(_ name: String, fileSystem: any FileSystem = POSIXFileSystem()) throws -> LocalEngine {
         try POSIXFileSystem().makeDirectories(path(name))
-        var configuration = LocalMetadataEngineConfiguration(
+        var configuration = LocalEngineConfiguration(
             keyValuePath: path("\(name)/kv"), objectDataPath: path("\(name)/mx"), logger: noLogger)
         configuration.reservedByteCount = 0
         configuration.fileSystem = fileSystem
-        return try LocalMetadataEngine(configuration)
+        return try LocalEngine(configuration)
     }
 
     func withLocal<Value>(
-        _ name: String, fileSystem: any FileSystem = POSIXFileSystem(), _ body: (LocalMetadataEngine) async throws -> Value
+        _ name: String, fileSystem: any FileSystem = POSIXFileSystem(), _ body: (LocalEngine) async throws -> Value
     ) async throws -> Value {
         let engine = try openLocal(name, fileSystem: fileSystem)
         do {
@@ -67,7 +68,7 @@ final class BackupBed: Sendable {
 
     /// A cluster of one.
     func withReplicated<Value>(
-        _ name: String, node id: UInt64 = 1, _ body: (ReplicatedMetadataEngine) async throws -> Value
+        _ name: String, node id: UInt64 = 1, _ body: (ReplicatedEngine) async throws -> Value
     ) async throws -> Value {
         try POSIXFileSystem().makeDirectories(path(name))
         var node = RaftNodeConfiguration(
@@ -79,7 +80,7 @@ final class BackupBed: Sendable {
         node.replica.raft.electionTicks = 10
         var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: path("\(name)/mx"))
         configuration.reservedByteCount = 0
-        let engine = try ReplicatedMetadataEngine(configuration)
+        let engine = try ReplicatedEngine(configuration)
         do {
             _ = try await engine.start()
             let value = try await body(engine)
@@ -118,15 +119,15 @@ final class BackupBed: Sendable {
 }
 
 /// What the tests write, and look for in what was restored.
-extension MetadataEngine {
+extension ObjectEngine {
     func makeBucket() async throws {
-        try await createBucket(CreateBucket(name: BackupBed.bucket.name, owner: BackupBed.owner, location: ""))
+        try await write(CreateBucket(name: BackupBed.bucket.name, owner: BackupBed.owner, location: ""))
     }
 
-    func put(_ key: String, _ body: ObjectBody) async throws {
-        _ = try await putObject(
+    func put(_ key: String, _ body: VersionBody) async throws {
+        _ = try await write(
             PutObject(
-                bucket: BackupBed.bucket, key: try ObjectKey(Array(key.utf8)), body: body, etag: ETag(high: 1, low: 2),
+                bucket: BackupBed.bucket, key: try ObjectKey(Array(key.utf8)), body: body, etag: EntityTag(high: 1, low: 2),
                 owner: BackupBed.owner))
     }
 
@@ -161,7 +162,7 @@ extension MetadataEngine {
 /// Until the cluster's first election, which takes a moment, is over.
 func retry(_ body: () async throws -> Void) async throws {
     while true {
-        do { return try await body() } catch let error as MetadataError where error.code == .timeout { continue }
+        do { return try await body() } catch let error as EngineError where error.code == .timeout { continue }
     }
 }
 

@@ -1,10 +1,11 @@
 import Backup
-import FileSystem
+import BodyIdentity
+import Engines
+import FileAccess
 import KeyValueStore
-import Metadata
+import MetadataState
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite("Writing and inspecting a backup make the checks of a restore", .timeLimit(.minutes(2)))
@@ -41,12 +42,20 @@ struct CheckTests {
     }
 
     /// Is asked for the body when the store is in the file already, and changes a byte of that.
-    private struct BadDisk: BodyFallback {
+    private final class BadDisk: BodyStore, StoredBodyReader {
         let bed: BackupBed
+        let lifetimes = BodyLifetimes { _ in }
+        let heldCount = 0
 
-        func read(
-            _ body: StoredBody, at offset: UInt64, maxByteCount: Int, after error: ObjectDataStoreError
-        ) async throws(MetadataError) -> ByteBuffer {
+        init(bed: BackupBed) { self.bed = bed }
+
+        func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
+        func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
+        func discard(_ ids: [BodyID]) async {}
+        func takeHolders(of id: BodyID) -> [UInt64] { [] }
+        func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
+
+        func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
             do {
                 let path = bed.path(try #require(bed.names(in: bed.directory).first { $0.hasSuffix(".partial") }))
                 let bytes = try bed.bytes(of: path)
@@ -64,13 +73,12 @@ struct CheckTests {
             let body = try await engine.storeBody(300, seed: 1)
             try await engine.put("stored", .stored(body))
             var source = engine.backupSource
-            await source.bodies.delete([body.id])
-            source.fallback = BadDisk(bed: bed)
+            source.bodies = BadDisk(bed: bed)
             let exporter = BackupExporter(source)
             let error = await failure { () throws(BackupError) in
                 _ = try await exporter.create(BackupRequest(path: bed.path("bad.snap"), withData: true))
             }
-            #expect(error.map { "\($0)" }?.contains("does not have its checksum") == true)
+            #expect(error.map { "\($0)" }?.contains("fails its checksum") == true)
             await exporter.close()
         }
         #expect(bed.names(in: bed.directory) == ["source"])
@@ -86,7 +94,7 @@ struct CheckTests {
         crafted.bytes[CraftedBackup.digestOffset] ^= 1
         crafted.seal()
         try bed.write(crafted.bytes, to: path)
-        #expect(await inspect(path, in: bed.directory).contains("is not the one that its header tells of"))
+        #expect(await inspect(path, in: bed.directory).contains("does not match its header"))
         #expect(bed.names(in: bed.directory) == before)
     }
 
@@ -107,7 +115,7 @@ struct CheckTests {
         crafted.seal()
         try bed.write(crafted.bytes, to: path)
         try OpenedBackup(opening: path, fileSystem: POSIXFileSystem()).verify()
-        #expect(await inspect(path, in: bed.directory).contains("does not name the body \(other)"))
+        #expect(await inspect(path, in: bed.directory).contains("does not refer to the body \(other)"))
     }
 
     @Test("A temporary directory that cannot be used is named, and so is the option")

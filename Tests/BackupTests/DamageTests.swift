@@ -1,7 +1,7 @@
 import Backup
 import Checksum
-import FileSystem
-import Metadata
+import FileAccess
+import MetadataState
 import Testing
 
 /// A backup file that is changed and made to look whole again, by docs/formats/backup.md alone.
@@ -92,7 +92,7 @@ struct DamageTests {
         let error = await failure { () throws(BackupError) in
             _ = try OpenedBackup(opening: path, fileSystem: POSIXFileSystem())
         }
-        #expect(error.map { "\($0)" }?.contains("1 bytes follow its end") == true)
+        #expect(error.map { "\($0)" }?.contains("1 trailing bytes") == true)
         let file = try POSIXFileSystem().open(path, .update)
         var missed: [Int] = []
         for count in bytes.indices.reversed() {
@@ -125,7 +125,7 @@ struct DamageTests {
                 Issue.record("\(content.prefix(8)): \(String(describing: error))")
                 continue
             }
-            #expect(error.map { "\($0)" }?.contains("not a snapshot file of rustfs-metadata") == true)
+            #expect(error.map { "\($0)" }?.contains("not a rustfs-metadata snapshot file") == true)
         }
         for path in [bed.path("missing.snap"), bed.directory] {
             let error = await failure { () throws(BackupError) in try await bed.restore(path, to: "restored") }
@@ -202,7 +202,7 @@ struct DamageTests {
         try bed.write(crafted.bytes, to: path)
         try verify(path)
         let error = await failure { () throws(BackupError) in try await bed.restore(path, to: "restored") }
-        #expect(error.map { "\($0)" }?.contains("the state in it is not the one that its header tells of") == true)
+        #expect(error.map { "\($0)" }?.contains("its state does not match its header") == true)
         #expect(bed.names(in: bed.path("restored/kv")) == [] && bed.names(in: bed.path("restored/mx")) == [])
         // Another one may be tried at once.
         try await bed.restore(try await bed.makeSmallFile("other.snap"), to: "restored")

@@ -1,9 +1,10 @@
 import Backup
-import FileSystem
-import FileSystemTestKit
-import Metadata
+import BodyIdentity
+import Engines
+import FileAccess
+import FileAccessTestKit
+import MetadataState
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite("Making a backup", .timeLimit(.minutes(2)))
@@ -24,8 +25,8 @@ struct ExporterTests {
             let refused: [(String, String)] = [
                 ("relative.snap", "absolute"), ("", "absolute"), (bed.path("file"), "must end with .snap"),
                 (bed.path(".snap"), "must end with .snap"), (bed.path("nowhere/file.snap"), "no directory"),
-                (bed.path("taken.snap/file.snap"), "taken.snap"), (bed.path("taken.snap"), "never overwritten"),
-                (bed.path("directory.snap"), "never overwritten"), (bed.path("a\0b.snap"), "absolute"),
+                (bed.path("taken.snap/file.snap"), "taken.snap"), (bed.path("taken.snap"), "not be overwritten"),
+                (bed.path("directory.snap"), "not be overwritten"), (bed.path("a\0b.snap"), "absolute"),
             ]
             for (path, words) in refused {
                 let error = await failure { () throws(BackupError) in
@@ -153,7 +154,7 @@ struct ExporterTests {
             try await engine.fill(bodyByteCount: 300)
             let body = try await engine.storeBody(200_000, seed: 2)
             try await engine.put("lost", .stored(body))
-            await engine.backupSource.bodies.delete([body.id])
+            await engine.backupSource.bodies.discard([body.id])
             let error = await failure { () throws(BackupError) in
                 _ = try await engine.createSnapshot(to: path, withData: true)
             }

@@ -1,7 +1,7 @@
 import Backup
-import FileSystem
+import FileAccess
 import KeyValueStore
-import Metadata
+import MetadataState
 import ReplicaCore
 import Testing
 
@@ -51,7 +51,6 @@ struct FormatTests {
 
     @Test("Only a state that releases of cluster version 8 can read has their format version")
     func formatVersions() {
-        #expect(BackupFormat.stateVersionMax == ClusterVersion.newest.rawValue)
         let clusters = [
             BackupHeader.Cluster(id: 9, version: 8, term: 1), BackupHeader.Cluster(id: 9, version: 9, term: 1), nil,
         ]
@@ -86,7 +85,7 @@ struct FormatTests {
     func clusterOfSingleNode(offset: Int) {
         var bytes = header(cluster: nil, files: [("CURRENT", 12)]).encode()
         bytes[offset] = 1
-        #expect(throws: RecordDamage("header", "it names a cluster and says that there is none")) {
+        #expect(throws: RecordDamage("header", "it has a cluster id but is marked as having no cluster")) {
             try BackupHeader(decoding: bytes)
         }
     }

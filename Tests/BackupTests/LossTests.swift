@@ -1,10 +1,11 @@
 import Backup
-import FileSystem
+import BodyIdentity
+import Engines
+import FileAccess
 import KeyValueStore
-import Metadata
+import MetadataState
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite("Objects whose bodies are lost", .timeLimit(.minutes(2)))
@@ -18,14 +19,14 @@ struct LossTests {
         return try result.get()
     }
 
-    private func putLost(_ key: String, _ engine: LocalMetadataEngine) async throws {
+    private func putLost(_ key: String, _ engine: LocalEngine) async throws {
         let body = try await engine.storeBody(500, seed: 2)
         try await engine.put(key, .stored(body))
-        await engine.backupSource.bodies.delete([body.id])
+        await engine.backupSource.bodies.discard([body.id])
     }
 
-    private func expectAbsent(_ key: String, _ engine: LocalMetadataEngine) async {
-        let error = await #expect(throws: MetadataError.self) { try await engine.content(of: key) }
+    private func expectAbsent(_ key: String, _ engine: LocalEngine) async {
+        let error = await #expect(throws: EngineError.self) { try await engine.content(of: key) }
         #expect(error?.code == .noSuchKey, "\(key)")
     }
 
@@ -68,7 +69,7 @@ struct LossTests {
             try await engine.makeBucket()
             try await putLost("lost-below", engine)
             try await engine.put("lost-above", .inline(ByteBuffer(string: "old")))
-            try await engine.setBucketVersioning(SetBucketVersioning(bucket: BackupBed.bucket, versioning: .enabled))
+            try await engine.write(SetBucketVersioning(bucket: BackupBed.bucket, versioning: .enabled))
             try await engine.put("lost-below", .inline(ByteBuffer(string: "new")))
             try await putLost("lost-above", engine)
             return try await backUp(engine, to: bed.path("rest.snap"))
@@ -82,7 +83,7 @@ struct LossTests {
             let versions = try await engine.listObjectVersions(ListObjectVersions(bucket: BackupBed.bucket)).versions
             #expect(versions.filter(\.isDeleteMarker).map { LostObject.Kind.version($0.versionID) } == file.lost.map(\.kind))
             // Whoever wants the older version deletes the marker.
-            _ = try await engine.deleteObject(
+            _ = try await engine.write(
                 DeleteObject(
                     bucket: BackupBed.bucket, key: file.lost[0].key, versionID: versions[0].versionID, owner: BackupBed.owner))
             try await engine.expect(Array("old".utf8), at: "lost-above")

@@ -1,7 +1,7 @@
 import Backup
-import FileSystem
+import FileAccess
 import Foundation
-import Metadata
+import MetadataState
 import Testing
 
 @Suite("What is told of a backup file", .timeLimit(.minutes(2)))
@@ -23,7 +23,7 @@ struct ReportTests {
         #expect(names == ["file", "id", "created", "of", "index", "digest", "content", "bodies", "store", "checked"])
         #expect(report.lines[3] == "of        a single node")
         #expect(report.lines[7] == "bodies    1 of 300 bytes, in the file")
-        #expect(report.lines[9] == "checked   " + (isQuick ? "beginning and end only" : "every checksum is right"))
+        #expect(report.lines[9] == "checked   " + (isQuick ? "beginning and end only" : "all checksums match"))
     }
 
     @Test("Of a cluster's state it names the cluster and the term; bodies that are not in the file are called so")

@@ -1,7 +1,7 @@
 import Backup
-import FileSystem
-import FileSystemTestKit
-import Metadata
+import FileAccess
+import FileAccessTestKit
+import MetadataState
 import Testing
 
 @Suite("Restoring offline", .timeLimit(.minutes(5)))

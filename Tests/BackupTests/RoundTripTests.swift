@@ -1,7 +1,8 @@
 import Backup
-import FileSystem
+import Engines
+import FileAccess
 import KeyValueStore
-import Metadata
+import MetadataState
 import NIOCore
 import ObjectDataStore
 import ReplicaCore
@@ -16,17 +17,17 @@ struct RoundTripTests {
         let sizes = [1, BodyFormat.blockByteCount, BodyFormat.blockByteCount + 1, 3 << 20]
         let (file, digest) = try await bed.withLocal("source") { engine in
             try await engine.fill(bodyByteCount: 300_000)
-            try await engine.setBucketVersioning(SetBucketVersioning(bucket: BackupBed.bucket, versioning: .enabled))
+            try await engine.write(SetBucketVersioning(bucket: BackupBed.bucket, versioning: .enabled))
             try await engine.put("inline", .inline(ByteBuffer(string: "second")))
             for size in sizes { try await engine.put("size-\(size)", .stored(try await engine.storeBody(size, seed: size))) }
             let key = try ObjectKey(Array("upload".utf8))
-            let upload = try await engine.createMultipartUpload(
+            let upload = try await engine.write(
                 CreateMultipartUpload(
-                    bucket: BackupBed.bucket, key: key, attributes: ObjectAttributes(), owner: BackupBed.owner))
+                    bucket: BackupBed.bucket, key: key, attributes: StoredAttributes(), owner: BackupBed.owner))
             let part = try await engine.storeBody(400_000, seed: 3)
             let reference = MultipartUploadReference(bucket: BackupBed.bucket, key: key, uploadID: upload)
-            try await engine.putPart(
-                PutPart(upload: reference, number: 1, body: .stored(part), etag: ETag(high: 1, low: 2), checksum: nil))
+            try await engine.write(
+                PutPart(upload: reference, number: 1, body: .stored(part), etag: EntityTag(high: 1, low: 2), checksum: nil))
             let file = try await engine.createSnapshot(to: bed.path("all.snap"), withData: true)
             return (file, engine.status().digest)
         }
@@ -136,7 +137,7 @@ struct RoundTripTests {
             // The state is taken; its bodies are not written.
             while exporter.progress?.index == nil { try await Task.sleep(for: .milliseconds(1)) }
             for key in ["inline", "stored"] + (0..<4).map({ "more-\($0)" }) {
-                _ = try await engine.deleteObject(
+                _ = try await engine.write(
                     DeleteObject(bucket: BackupBed.bucket, key: try ObjectKey(Array(key.utf8)), owner: BackupBed.owner))
             }
             let file = try await task.value.get()

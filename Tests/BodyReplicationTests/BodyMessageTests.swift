@@ -1,7 +1,7 @@
+import BodyIdentity
 import BodyReplication
 import NIOCore
 import ReplicaCore
-import StoredBodies
 import Testing
 
 @Suite struct BodyMessageTests {

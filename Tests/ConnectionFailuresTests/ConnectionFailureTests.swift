@@ -1,6 +1,6 @@
+import ConnectionFailures
 import Glibc
 import NIOCore
-import ConnectionFailures
 import Testing
 
 /// Those of TLS are provoked with real servers, in `EndToEndTests/test_admin.py`.

@@ -191,7 +191,7 @@ def test_users_begin_anew_when_the_master_key_is_lost(own_server):
     assert own_server.stop() == 0
     (own_server.data / "master.key").unlink()
     own_server.start()
-    wait_for(lambda: "Users are refused" in own_server.log_tail(), what="the log says it")
+    wait_for(lambda: "Requests from users are rejected" in own_server.log_tail(), what="the log says it")
     assert error_of(lambda: make_client(own_server, lost).list_buckets())[0] == 503
     assert "--yes" in admin("key", "reset-master", code=64)
     admin("key", "reset-master", "--yes")
@@ -243,7 +243,7 @@ def test_a_server_begins_with_what_its_configuration_names(workspace, tmp_path):
         app.put_object(Bucket="photos", Key="public/k", Body=b"body")
         assert root.get_bucket_versioning(Bucket="photos")["Status"] == "Enabled"
         assert root.get_bucket_policy_status(Bucket="photos")["PolicyStatus"]["IsPublic"]
-        assert "cannot create something" in server.log_tail() and "user=lost" in server.log_tail()
+        assert "cannot create a resource" in server.log_tail() and "user=lost" in server.log_tail()
         assert SECRET not in server.log_tail(1000)
 
         # What people change stays, whatever the file says; what the service has refused goes on where it was.
@@ -269,8 +269,8 @@ def test_a_wrong_policy_is_found_before_the_start(tmp_path):
     configuration = tmp_path / "server.yaml"
     long = document(*[f"arn:aws:s3:::{number:0100}" for number in range(100)])
     for policy, fault in (
-        ("{Version: 2012-10-17, Statement: [{Effect: Perhaps}]}", "is no policy"),
-        (f"'{long}'", f"has {len(long)} bytes; a policy has at most 10240"),
+        ("{Version: 2012-10-17, Statement: [{Effect: Perhaps}]}", "is not a valid policy"),
+        (f"'{long}'", f"is {len(long)} bytes long; the limit for a policy is 10240"),
     ):
         configuration.write_text(f"bootstrap:\n  policies:\n    - name: p\n      document: {policy}\n")
         run = subprocess.run([BINARY, "--config", configuration, "--check-config"], capture_output=True, text=True)

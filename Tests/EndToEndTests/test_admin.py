@@ -67,7 +67,7 @@ def test_three_nodes_become_five_and_three_again_and_no_request_fails(own_cluste
             assert node.admin("/health/ready")[0] == 503
             run = rustfs_admin("metadata", "add-node", "--id", number, "--address", address(node), node=cluster.node(2))
             assert run.code == 0, run
-            assert f"Node {number} is a member with a vote." in run.out
+            assert f"Node {number} is now a voting member." in run.out
             cluster.wait_until_ready(nodes=[node])
             load.wait_for(100)
         assert voters(cluster.node(2)) == [1, 2, 3, 4, 5]
@@ -117,7 +117,7 @@ def test_the_leader_removes_itself_and_clients_of_the_others_do_not_notice(own_c
     assert leader.stop() == 0
     leader.start()
     assert leader.process.wait(30) == 1
-    assert "which has removed it: it cannot be a member again" in leader.log()
+    assert "and cannot rejoin" in leader.log()
     cluster.forget(leader)
 
 
@@ -170,7 +170,7 @@ def test_a_node_that_was_down_when_it_was_removed_learns_it_when_it_comes_back(o
     wait_until(lambda: "it was removed from the cluster" in gone.admin("/health/ready")[1], 30, lambda: gone.admin("/health/ready"))
     assert gone.stop() == 0
     gone.start()
-    assert gone.process.wait(30) == 1 and "which has removed it" in gone.log()
+    assert gone.process.wait(30) == 1 and "which was removed from cluster" in gone.log()
     cluster.forget(gone)
     assert others[0].client().request("PUT", f"/{BUCKET}/after").status == 200
 
@@ -408,7 +408,7 @@ def test_bad_commands_say_what_is_wrong_and_change_nothing(shared, arguments, co
 @pytest.mark.parametrize("endpoint", ["ftp://127.0.0.1:1", "http://", "http://127.0.0.1:99999", "http://127.0.0.1:9100/path", "http://a b:1"])
 def test_endpoints_that_are_none(endpoint):
     run = rustfs_admin("metadata", "status", "--endpoint", endpoint)
-    assert run.code == 64 and ("no endpoint" in run.err or "no port" in run.err), run
+    assert run.code == 64 and ("not a valid endpoint" in run.err or "between 1 and 65535" in run.err), run
 
 
 def test_the_first_endpoint_that_answers_is_asked(shared):
@@ -466,7 +466,7 @@ def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):
     os.kill(node.process.pid, signal.SIGSTOP)
     try:
         run = rustfs_admin("metadata", "transfer-leadership", "--to", 2, "--timeout", 1, node=node)
-        assert run.code == 2 and "may still come to pass" in run.err, run
+        assert run.code == 2 and "may still complete" in run.err, run
         # What is only looked at can be asked of the next one.
         run = rustfs_admin("metadata", "status", "--timeout", 1, "--endpoint", f"127.0.0.1:{node.admin_port}", "--endpoint", f"127.0.0.1:{cluster.node(2).admin_port}", "--output", "json")
         assert run.code == 0 and run.document["node_id"] == 2
@@ -484,7 +484,7 @@ def test_without_a_quorum_a_command_is_refused_and_a_caller_does_not_hang(own_cl
     status, reply = ask(survivor, "DELETE", "/metadata/nodes/3?timeout_ms=500")
     assert status == 503 and reply["code"] == "NoLeader" and time.monotonic() - began < 5
     run = rustfs_admin("metadata", "verify", "--timeout", 1, node=survivor)
-    assert run.code == 69 and "No leader is known" in run.err
+    assert run.code == 69 and "This node does not know of a leader" in run.err
     # Nobody can tell whether the survivor has all that was acknowledged: a file of what it has must be asked for as such.
     path = cluster.directory / "survivor.snap"
     create = ("metadata", "snapshot", "create", "--path", path)
@@ -508,7 +508,7 @@ def test_a_single_node_has_nothing_to_administer(own_server):
     own_server.start()
     for command in ("status", "lag", "verify"):
         run = rustfs_admin("metadata", command, "--endpoint", own_server.admin_url)
-        assert run.code == 1 and "belongs to no cluster" in run.err, run
+        assert run.code == 1 and "is not part of a cluster" in run.err, run
 
 
 def test_a_person_is_asked_and_sees_how_far_it_is(own_cluster):
@@ -536,7 +536,7 @@ def test_a_person_is_asked_and_sees_how_far_it_is(own_cluster):
         return process.returncode, process.stdout.read().decode(), seen.decode(errors="replace")
 
     code, out, seen = on_terminal(["add-node", "--id", 4, "--address", address(node)])
-    assert code == 0 and "Node 4 is a member" in out and "Node 4:" in seen, (code, out, seen)
+    assert code == 0 and "Node 4 is now a voting member" in out and "Node 4:" in seen, (code, out, seen)
     code, out, seen = on_terminal(["remove-node", "--id", 4], b"n\n")
     assert code == 64 and "Remove node 4?" in seen and "Nothing was changed" in seen, (code, out, seen)
     assert voters(cluster.node(1)) == [1, 2, 3, 4]
@@ -605,13 +605,13 @@ def test_certificates_in_the_place_of_tokens(own_cluster, workspace):
     assert run.code == 69, run
     for authority in ((), ("--ca-cert", keys / "odd.pem")):
         run = rustfs_admin("metadata", "lag", *options[:2], *authority, *anna)
-        assert run.code == 69 and f"the certificate of 127.0.0.1:{node.admin_port} is not trusted: give --ca-cert" in run.err, run
+        assert run.code == 69 and f"the certificate of 127.0.0.1:{node.admin_port} is not trusted: pass its CA certificate" in run.err, run
         assert ".cc" not in run.err, run
     run = rustfs_admin("metadata", "lag", *options[:2], *anna, environment={"RUSTFS_ADMIN_CA_CERT": str(keys / "ca.pem")})
     assert run.code == 0, run
     assert rustfs_admin("metadata", "lag", *options[:2], "--ca-cert", keys / "none.pem").code == 66
     run = rustfs_admin("metadata", "status", "--endpoint", f"http://127.0.0.1:{node.admin_port}")
-    assert run.code == 70 and f"answers 400: it speaks TLS only; try https://127.0.0.1:{node.admin_port}" in run.err, run
+    assert run.code == 70 and f"returned 400: it speaks TLS only; try https://127.0.0.1:{node.admin_port}" in run.err, run
     # The certificate is checked against the name, though the connection is made to an address.
     assert rustfs_admin("metadata", "lag", "--endpoint", f"https://localhost:{node.admin_port}", *options[2:], *anna).code == 0
 
@@ -621,7 +621,7 @@ def test_a_wrong_port_or_scheme_is_named_and_is_no_unknown_outcome(shared):
     token = ("--token-file", shared.token_path)
     for command in (("group", "list"), ("metadata", "status")):
         run = rustfs_admin(*command, *token, "--endpoint", node.grpc_address)
-        assert run.code == 70 and "this is no administration endpoint" in run.err, run
+        assert run.code == 70 and "this is not an admin endpoint" in run.err, run
         run = rustfs_admin(*command, *token, "--endpoint", f"127.0.0.1:{node.s3_port}")
         assert run.code == 70 and "admin.address" in run.err, run
         run = rustfs_admin(*command, *token, "--endpoint", f"https://127.0.0.1:{node.admin_port}")
@@ -662,7 +662,7 @@ def test_failures_of_tls_are_named_and_are_no_unknown_outcome(tmp_path, version)
         assert run.code == 69 and "SSL" not in run.err, run
         return run.err
 
-    assert "is not trusted: give --ca-cert" in refused("node", "--ca-cert", keys / "odd.pem")
+    assert "is not trusted: pass its CA certificate" in refused("node", "--ca-cert", keys / "odd.pem")
     anna = ("--client-cert", keys / "anna.pem", "--client-key", keys / "anna.key")
     assert "its certificate is not for 127.0.0.1" in refused("odd", "--ca-cert", keys / "odd.pem", *anna)
     assert "client certificate" in refused("node", "--ca-cert", keys / "ca.pem")

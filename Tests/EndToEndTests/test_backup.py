@@ -98,7 +98,7 @@ def test_a_single_node_is_written_under_load_and_comes_back(own_cluster, workspa
     assert seen["bodies"] >= 3 and seen["bytes"] == path.stat().st_size
     assert inspect(path, "--quick")["verified"] is False
     text = run("snapshot", "inspect", "--path", path)
-    assert text.returncode == 0 and found["id"] in text.stdout and "every checksum is right" in text.stdout
+    assert text.returncode == 0 and found["id"] in text.stdout and "all checksums match" in text.stdout
 
     # Only now: its ports are others then.
     other = own_cluster(1)
@@ -176,8 +176,8 @@ def test_bad_files_are_named_and_nothing_is_made_of_them(file, workspace):
     whole = file.read_bytes()
     places = random.Random(1).sample(range(len(whole)), 6)
     cases = [
-        (b"", "is empty"), (b"hello, I am a text file", "not a snapshot file"), (os.urandom(5000), "not a snapshot file"),
-        (whole[:-1], "cut short"), (whole[: len(whole) // 2], "cut short"), (whole[:10], "cut short"), (whole + b"x", "damaged"),
+        (b"", "is empty"), (b"hello, I am a text file", "not a rustfs-metadata snapshot"), (os.urandom(5000), "not a rustfs-metadata snapshot"),
+        (whole[:-1], "truncated"), (whole[: len(whole) // 2], "truncated"), (whole[:10], "truncated"), (whole + b"x", "damaged"),
         *((whole[:place] + bytes([whole[place] ^ 1]) + whole[place + 1 :], "damaged") for place in places),
     ]
     bad, target = workspace / "bad.snap", workspace / "never-made"
@@ -218,7 +218,7 @@ def test_the_operators_program_names_bad_files_and_says_so_with_its_own_exit_cod
     middle = len(whole) // 2
     damaged = whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1 :]
     cases = [
-        (b"", "is empty"), (os.urandom(5000), "not a snapshot file"), (whole[:-1], "cut short"), (whole[:middle], "cut short"),
+        (b"", "is empty"), (os.urandom(5000), "not a rustfs-metadata snapshot"), (whole[:-1], "truncated"), (whole[:middle], "truncated"),
         (whole + b"x", "damaged"), (damaged, "damaged"),
     ]
     for content, words in cases:
@@ -253,7 +253,7 @@ def test_a_file_without_the_bodies_that_it_names_is_not_restored(file, workspace
     seen = inspect(without)
     assert not seen["with_data"] and seen["bodies"] == 3
     done = restore(without, target)
-    assert done.returncode == 65 and "names 3 bodies" in done.stderr and "with data" in done.stderr
+    assert done.returncode == 65 and "refers to 3 bodies" in done.stderr and "with data" in done.stderr
     assert not target.exists()
 
 
@@ -284,7 +284,7 @@ def test_a_restore_that_was_killed_is_refused_by_name_until_it_is_removed(file, 
         process.wait()
     node.start()
     assert wait_until(lambda: node.ended() is not None and node.ended() + 1, 30, "the server ends") - 1 == 1
-    assert "RESTORING" in node.log() and "Remove what is in the directory" in node.log()
+    assert "RESTORING" in node.log() and "Empty the directory and restore" in node.log()
     node.process = None
     again = restore(file, node.data)
     assert again.returncode == 1 and "interrupted" in again.stderr
@@ -302,8 +302,8 @@ def test_a_running_node_refuses_what_cannot_be_written(own_cluster, workspace):
     taken.write_text("mine")
     refused = [
         ({"path": "relative.snap"}, 400, "absolute"), ({"path": str(cluster.directory / "name")}, 400, ".snap"),
-        ({"path": str(cluster.directory / "none" / "a.snap")}, 400, "no directory"), ({"path": str(taken)}, 409, "never overwritten"),
-        ({}, 400, "'path' is missing"), (b"[", 400, "no JSON object"), ({"path": 5}, 400, "'path' must be a text"),
+        ({"path": str(cluster.directory / "none" / "a.snap")}, 400, "no directory"), ({"path": str(taken)}, 409, "not be overwritten"),
+        ({}, 400, "'path' is missing"), (b"[", 400, "not a JSON object"), ({"path": 5}, 400, "'path' must be a string"),
         ({"path": str(cluster.directory / "a.snap"), "rate_mib": 0}, 400, "from 1 to 100000"),
     ]
     for document, status, words in refused:
@@ -409,7 +409,7 @@ def test_the_command_writes_one_and_says_what_came_of_it(own_cluster):
     assert done.code == 0, done
     assert f"{path}: snapshot " in done.out and inspect(path)["objects"] == len(contents)
     again = rustfs_admin("metadata", "snapshot", "create", "--path", path, node=node)
-    assert again.code == 1 and "exists already and is never overwritten" in again.err, again
+    assert again.code == 1 and "already exists and will not be overwritten" in again.err, again
     other = cluster.directory / "as-json.snap"
     shown = rustfs_admin("metadata", "snapshot", "create", "--path", other, "--output", "json", node=node)
     assert shown.code == 0 and shown.document["state"] == "done" and shown.document["bytes_total"] == other.stat().st_size
@@ -453,7 +453,7 @@ def test_a_backup_that_is_restored_on_every_node_gives_one_cluster_or_none(file,
     for node in others:
         node.start()
     for node in cluster.nodes:
-        says(node, "empty their directories and start them again")
+        says(node, "empty their directories and restart them")
     for node in others:
         assert node.stop() == 0
         shutil.rmtree(node.data)
@@ -468,7 +468,7 @@ def test_a_backup_that_is_restored_on_every_node_gives_one_cluster_or_none(file,
     kept.kill()
     shutil.rmtree(kept.data)
     assert restore(file, kept.data).returncode == 0
-    says(kept.start(), "a cluster exists already on nodes 1, 2")
+    says(kept.start(), "a cluster already exists on nodes 1, 2")
 
 
 def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own_cluster):

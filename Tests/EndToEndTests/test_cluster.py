@@ -334,10 +334,10 @@ def test_a_directory_keeps_its_node_and_its_engine(cluster):
     try:
         cluster.write_configuration(node, node_id=2)
         code, text = run_to_end(node)
-        assert code == 1 and f"{node.data} belongs to node 3, the configuration says 2" in text
+        assert code == 1 and f"{node.data} belongs to node 3, but the configuration says 2" in text
         cluster.write_configuration(node, engine="local")
         code, text = run_to_end(node)
-        assert code == 1 and "is node 3 of a cluster" in text and "metadata.engine_type must be 'replicated'" in text
+        assert code == 1 and "belongs to node 3 of a cluster" in text and "metadata.engine_type must be 'replicated'" in text
     finally:
         cluster.write_configuration(node)
         node.start()
@@ -371,14 +371,14 @@ def test_an_even_number_of_nodes_and_an_unreachable_one_are_warned_about(own_clu
     node.start()
     wait_until(lambda: len(troubles(node)) == 3, 20, lambda: troubles(node))
     log = node.log()
-    assert "metadata.replication.nodes: has 4 nodes: an even number survives no more failures than 3" in log
+    assert "metadata.replication.nodes: has 4 nodes: an even number tolerates no more failures than 3" in log
     assert any("node=2" in line and "address=no-such-host.invalid:7000" in line for line in troubles(node))
     assert any("node=3" in line and f"address=127.0.0.1:{cluster.outer_ports[2]}" in line for line in troubles(node))
     assert node.ended() is None
 
 
 def troubles(node):
-    return [line for line in node.log().splitlines() if "there is no connection with a peer" in line and "level=warning" in line]
+    return [line for line in node.log().splitlines() if "cannot connect to a peer" in line and "level=warning" in line]
 
 
 def test_nodes_that_are_configured_differently_found_no_cluster(own_cluster):
@@ -388,7 +388,7 @@ def test_nodes_that_are_configured_differently_found_no_cluster(own_cluster):
     odd.configuration_path.write_text(text.replace(f'"127.0.0.1:{cluster.outer_ports[2]}"', f'"127.0.0.1:{free_ports(20)[-1]}"'))
     for node in cluster.nodes:
         node.start()
-    wait_until(lambda: "A node is configured for other nodes" in cluster.nodes[0].log(), 20, "the log names it")
+    wait_until(lambda: "A peer is configured with a different node list" in cluster.nodes[0].log(), 20, "the log names it")
     assert cluster.nodes[0].status()["state"] == "forming" and not cluster.nodes[0].is_ready()
     assert odd.stop() == 0
     cluster.write_configuration(odd)
@@ -465,7 +465,7 @@ def test_a_node_that_is_far_behind_catches_up_by_a_snapshot(far_behind):
         lambda: not any((node.data / first_segment).exists() for node in others), 90, "the beginning of the log is compacted away")
     late.start()
     cluster.wait_until_ready()
-    wait_until(lambda: "A snapshot is the state now" in late.log(), 60, "a snapshot was installed")
+    wait_until(lambda: "Installed a snapshot" in late.log(), 60, "a snapshot was installed")
     cluster.wait_until_equal()
     assert get(late, f"late/{LATE_COUNT - 1}").body == body and get(late, "first").status == 200
     # A watch goes on there without a gap, though the node has never applied those entries.
@@ -516,7 +516,7 @@ def test_ctrl_c_ends_all_nodes_of_the_script(tmp_path):
         assert len(pids) == 3
         os.kill(next(pid for pid in pids if "node-1/" in command_line(pid)), signal.SIGKILL)
         line = next(process.stdout)
-        assert line == f"Node 1 was killed by SIGKILL; the others go on. Start it again with: {' '.join(command)}\n"
+        assert line == f"Node 1 was killed by SIGKILL; the others keep running. Restart it with: {' '.join(command)}\n"
         again = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, env=ENVIRONMENT)
         assert any(line == "ready\n" for line in again.stdout)
         again.send_signal(signal.SIGTERM)

@@ -156,6 +156,19 @@ def test_sources_do_not_see_the_headers_of_their_targets(server, s3, bucket):
     assert statuses() == [200, 200]
 
 
+@pytest.mark.parametrize("tags", [{}, {"x-amz-tagging-directive": "REPLACE", "x-amz-tagging": "a=b"}])
+def test_an_invalid_header_that_is_ignored_does_not_hide_the_tags(server, s3, bucket, tags):
+    s3.put_object(Bucket=bucket, Key="source", Body=b"body", Tagging="a=b")
+    headers = {"x-amz-copy-source": f"{bucket}/source", "x-amz-meta-a": "x" * 3000} | tags
+    for forbidden, status in (("b", 403), ("other", 200)):
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy(
+            {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": f"arn:aws:s3:::{bucket}/*"},
+            deny(bucket, "s3:PutObject", {"StringEquals": {"s3:RequestObjectTag/a": forbidden}}) | {"Principal": "*"}))
+        assert raw(server, "PUT", f"/{bucket}/copy", headers, user="bob").status == status
+        rename = {"x-amz-rename-source": "source", "x-amz-meta-a": "x" * 3000}
+        assert raw(server, "PUT", f"/{bucket}/moved?renameObject", rename, user="bob").status == status
+
+
 def test_a_form_is_decided_by_the_fields_that_an_upload_acts_on(server, s3, bucket):
     def post(field, value):
         return requests.post(f"{server.s3_url}/{bucket}", {"key": "k", field: value}, files={"file": b"x"}, timeout=30).status_code
@@ -264,7 +277,7 @@ def test_what_an_older_member_would_misread_waits_for_the_upgrade(own_cluster):
     ]
     for call in calls:
         status, _, response = error_of(call)
-        assert status == 503 and "when all are upgraded: the policy has the " in response["Error"]["Message"]
+        assert status == 503 and "once all nodes are upgraded: the policy uses the " in response["Error"]["Message"]
     # What follows in the configuration may rely on that policy, so it waits too.
     wait_until(lambda: "s3:signatureAge" in node.log_path.read_text(), 60, node.log)
     assert [each["Name"] for each in s3.list_buckets()["Buckets"]] == ["first"]

@@ -115,8 +115,8 @@ def test_a_provider_signs_in_whom_a_role_trusts(console, node, provider, bucket)
             "Principal": {"Federated": f"arn:aws:iam::440926531668:oidc-provider/{provider.name}"}}}))
         iam.attach_role_policy(RoleName=role, PolicyArn=f"arn:aws:iam::aws:policy/{policy}")
     console.page.goto(f"{node.console_url}?code=of-a-stranger&state=guessed")
-    console.sees("was not begun here")
-    for provider.user, outcome in (("mallory", "No role of console.openid.roles trusts mallory"), ("carol", bucket)):
+    console.sees("did not start here")
+    for provider.user, outcome in (("mallory", "No role in console.openid.roles trusts mallory"), ("carol", bucket)):
         console.press("Continue with 127.0.0.1")
         console.sees(outcome)
     expect(console.page.locator("header nav a")).to_have_text(["Buckets", "Access"])
@@ -137,7 +137,7 @@ def test_files_and_folders_are_dropped_and_deleted(console, node, s3, tmp_path):
     for kind in ("dragEnter", "dragOver", "drop"):
         tools.send("Input.dispatchDragEvent", {"type": kind, "x": 600, "y": 400, "data": data})
     console.sees("2 of 3 files uploaded")
-    console.sees("It exists already")
+    console.sees("Already exists")
     assert contents(s3, "photos") == {**files, "notes.txt": b"old"}
     console.inspect("folder")
     console.press("Replace")
@@ -190,7 +190,7 @@ def test_objects_are_shown_and_nothing_of_them_runs(console, node, s3, bucket):
     assert download.value.suggested_filename == "é (1).html" and download.value.path().read_text() == script
     assert console.page.evaluate("localStorage.stolen") is None
     console.press("Share")
-    console.answer("Make link", {"Valid for": "10 minutes"})
+    console.answer("Create link", {"Valid for": "10 minutes"})
     link = console.page.get_by_label("Link", exact=True).input_value()
     assert link.startswith(node.s3_url) and "X-Amz-Expires=600&" in link and requests.get(link).text == script
 
@@ -240,7 +240,7 @@ def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versione
     console.page.get_by_label("Select list.txt", exact=True).check()
     console.press("Delete")
     expect(console.dialog.get_by_role("button", name="Cancel")).to_be_focused()
-    console.answer("Delete", {"Delete all versions, for good": True})
+    console.answer("Delete", {"Permanently delete all versions": True})
     assert [version["Key"] for version in s3.list_object_versions(Bucket=versioned)["Versions"]] == ["list.txt.locked"]
 
 
@@ -262,8 +262,8 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
         console.is_told(f"{title} saved.")
         console.sees(document, console.card(title))
     assert s3.get_bucket_cors(Bucket=bucket)["CORSRules"][0]["AllowedOrigins"] == ["https://a.example"]
-    console.press("Allow something")
-    console.answer("Add", {"Who": "Everybody, also without a key", "May": "List and read", "Keys that begin with": "public/"})
+    console.press("Add a permission")
+    console.answer("Add", {"Who": "Everyone, including anonymous users", "Access": "List and read", "Keys that begin with": "public/"})
     console.press("Check what it allows")
     console.sees("denied", console.row("Read it"))
     console.fill(console.dialog, {"Object": "public/a"})
@@ -277,7 +277,7 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
     console.inspect("settings")
     s3.delete_bucket_policy(Bucket=bucket)
     console.press("Save", console.card("Policy"))
-    console.sees("Somebody has changed this")
+    console.sees("Someone else has changed this")
     console.press("Discard")
     console.answer("Discard")
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
@@ -300,8 +300,8 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     s3.put_object(Bucket=bucket, Key="dana/hers")
     console.sign_in(node, page="policies")
     console.press("Create policy")
-    console.press("Allow something")
-    console.answer("Add", {"Bucket": bucket, "May": "List and read", "Keys that begin with": "dana/"})
+    console.press("Add a permission")
+    console.answer("Add", {"Bucket": bucket, "Access": "List and read", "Keys that begin with": "dana/"})
     console.answer("Create", {"Name": "folder"})
     console.press("Save")
     console.is_told("Policy saved.")
@@ -320,10 +320,10 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     keys = [console.dialog.get_by_label(name).input_value() for name in ("Access key", "Secret key")]
     console.press("Close")
     console.inspect("user")
-    console.follow("What may a key do?")
+    console.follow("Key permissions")
     console.fill(console.page, {"Access key": keys[0]})
     console.press("Look up")
-    console.fill(console.card("What dana may do"), {"Object": "dana/hers", "Bucket": bucket})
+    console.fill(console.card("Permissions of dana"), {"Object": "dana/hers", "Bucket": bucket})
     console.sees("policy/folder allows", console.row("Read it"))
 
     dana = Console(browser)
@@ -331,8 +331,8 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     dana.follow(bucket, "dana/")
     dana.sees("hers")
     console.follow("dana")
-    console.press("Switch off")
-    console.sees("switched off")
+    console.press("Disable")
+    console.sees("disabled")
     cluster.wait_until_equal()
     dana.follow("hers")
     dana.sees("Secret key")
@@ -365,7 +365,7 @@ def test_what_is_refused_destroys_nothing(console, node, s3, versioned):
     keys = make_user(node, "helper", {"NotAction": "iam:DeleteUser"})
     other = make_client(node, make_user(node, "other", {"Action": "s3:*"}))
     console.sign_in(node, keys)
-    for name, reason in (("HELPER", "your own rights"), ("other", "not authorized")):
+    for name, reason in (("HELPER", "your own permissions"), ("other", "not authorized")):
         console.page.goto(f"{node.console_url}#/user?name={name}")
         console.sees(f"User {name}")
         console.press("Delete user")
@@ -376,10 +376,10 @@ def test_what_is_refused_destroys_nothing(console, node, s3, versioned):
     s3.delete_object(Bucket=versioned, Key="k")
     console.page.goto(f"{node.console_url}#/object?bucket={versioned}&key=k")
     console.press("Restore")
-    console.sees("is lost by that")
+    console.sees("overwrites the version")
     expect(console.page.get_by_text("Undelete")).to_have_count(0)
     console.page.goto(f"{node.console_url}#/folder?bucket={versioned}&prefix=k")
-    console.sees("names no folder")
+    console.sees("invalid folder or time")
 
 
 def test_a_single_node_tells_of_its_full_disk(console, own_server):
@@ -389,7 +389,7 @@ def test_a_single_node_tells_of_its_full_disk(console, own_server):
     console.sign_in(own_server.start())
     console.sees("The disk of this node is full")
     console.follow("Operations")
-    console.sees("This node is alone")
+    console.sees("This node is not part of a cluster")
 
 
 def test_a_single_node_without_the_master_key_is_not_well(console, own_server):
@@ -400,7 +400,7 @@ def test_a_single_node_without_the_master_key_is_not_well(console, own_server):
     assert own_server.stop() == 0
     (own_server.data / "master.key").unlink()
     console.sign_in(own_server.start())
-    console.sees("This node refuses all users")
+    console.sees("This node rejects all users")
     expect(console.page.locator("body")).not_to_contain_text("All is well")
     assert "rustfs_metadata_master_key_missing 1" in requests.get(f"{own_server.admin_url}/metrics").text
 
@@ -416,7 +416,7 @@ def test_orphans_that_are_held_back_are_shown(console, own_server):
     (own_server.data / "older").rename(own_server.data / "metadata/kv")
     (own_server.data / "metadata/kv/ACCEPT").touch()
     console.sign_in(own_server.start())
-    console.sees("This node holds back 1 orphaned file")
+    console.sees("This node is holding back 1 orphaned file")
 
 
 def test_the_problem_of_another_member_is_named(console, own_cluster):
@@ -452,7 +452,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     s3.create_bucket(Bucket="films")
     console.sign_in(node, page="members")
     console.press("Make leader", console.row(f"Node {doomed.number}"))
-    console.is_told(f"Node {doomed.number} leads.")
+    console.is_told(f"Node {doomed.number} is now the leader.")
     console.inspect("members")
     console.follow("Overview")
     # A picture needs something to show.
@@ -481,14 +481,14 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     console.press("Close")
 
     console.follow("Overview")
-    console.sees(f"Node {doomed.number} does not answer")
+    console.sees(f"Node {doomed.number} is not responding")
     console.inspect("trouble")
     for number, opener, verb in ((4, f"Replace node {doomed.number}", "Replace"), (5, "Add node", "Add")):
         new = cluster.newcomer(number).start()
         console.press(opener)
-        console.answer(verb, {"Id of the new node": number, "Its address for peers": f"127.0.0.1:{new.peer_port}"})
+        console.answer(verb, {"Id of the new node": number, "Peer address": f"127.0.0.1:{new.peer_port}"})
         if number == 4:
-            expect(console.page.get_by_text("does not answer")).to_have_count(0)
+            expect(console.page.get_by_text("is not responding")).to_have_count(0)
             console.follow("Operations")
     console.press("Remove", console.row("Node 5"))
     console.answer("Remove")
@@ -502,7 +502,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     console.sign_in(node)
     console.sees("The cluster has no leader")
     node.kill()
-    console.sees("This node does not answer")
+    console.sees("This node is not responding")
 
 
 def test_after_many_wrong_keys_only_a_known_browser_signs_in(console, own_server):

@@ -17,7 +17,7 @@ def session(server, keys=USERS["root"]):
 
 
 def test_every_page_is_in_the_program_and_guarded(server):
-    for file in (ROOT / "Sources/CConsolePages/pages").iterdir():
+    for file in (ROOT / "Sources/Interfaces/CConsolePages/pages").iterdir():
         reply = requests.get(server.console_url + file.name)
         assert reply.content == file.read_bytes(), f"{file.name} is not in console_pages.c"
         assert {"script-src 'self'", "frame-ancestors 'none'"} < set(reply.headers["Content-Security-Policy"].split("; "))

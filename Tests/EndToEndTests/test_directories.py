@@ -98,13 +98,13 @@ def test_a_directory_that_is_missing_empty_foreign_or_older_is_refused(site, tmp
     for setting in settings:
         path = own.paths[setting]
         kept = path.rename(tmp_path / "kept")
-        own.refuses(setting, "is missing", "Is its disk mounted")
+        own.refuses(setting, "is missing", "that its disk is mounted")
         path.mkdir()
-        own.refuses(setting, "is empty", "Is its disk mounted", "If the right one is lost")
+        own.refuses(setting, "is empty", "that its disk is mounted", "If the original is lost")
         own.put_back(setting, other.paths[setting])
-        own.refuses("kv_path" if setting == "data_dir" else setting, "belongs to another node than data_dir")
+        own.refuses("kv_path" if setting == "data_dir" else setting, "belongs to a different node than data_dir")
         own.put_back(setting, older / path.name)
-        own.refuses(setting, "is older than the other directories")
+        own.refuses(setting, "is older than this node's other directories")
         own.put_back(setting, kept)
     assert own.start().has("first") and own.has("second")
 
@@ -191,7 +191,7 @@ def test_an_accepted_old_store_deletes_nothing_and_the_right_one_can_come_back(s
     old = shutil.copytree(own.paths["kv_path"], tmp_path / "old")
     own.start().put("second").stop()
     right = own.paths["kv_path"].rename(tmp_path / "right")
-    for store, held, words in ((old, 1, "are held back"), (right, 0, "not held back any longer")):
+    for store, held, words in ((old, 1, "are held back"), (right, 0, "no longer held back")):
         own.put_back("kv_path", store)
         (own.paths["kv_path"] / "ACCEPT").touch()
         own.start()

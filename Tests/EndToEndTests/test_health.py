@@ -55,7 +55,7 @@ def test_a_member_that_the_leader_does_not_reach_is_not_healthy(own_cluster):
     wait_for_problem("not_reached", member, [leader, third])
     assert ask(leader, "GET", "/metadata/status")[0] == 200
     assert row(leader, member)["connection_error"].startswith(f"127.0.0.1:{port}: ")
-    assert f"Node {member.number}, not_reached: It runs, but" in rustfs_admin("metadata", "status", node=leader).out
+    assert f"Node {member.number}, not_reached: It is running, but" in rustfs_admin("metadata", "status", node=leader).out
     metrics = leader.admin("/metrics")[1]
     assert f'rustfs_metadata_node_problem{{node="{member.number}",problem="not_reached"}} 1' in metrics
     assert f'rustfs_metadata_node_healthy{{node="{member.number}"}} 0' in metrics
@@ -66,7 +66,7 @@ def test_a_member_that_the_leader_does_not_reach_is_not_healthy(own_cluster):
     def lines():
         return [line for line in leader.log().splitlines() if "problem=not_reached" in line]
 
-    wait_until(lambda: any("is over" in line for line in lines()), 60, lines)
+    wait_until(lambda: any("is resolved" in line for line in lines()), 60, lines)
     assert len(lines()) == 2 and "A member is not healthy" in lines()[0]
 
 
@@ -86,7 +86,7 @@ def test_a_member_without_the_master_key_is_not_healthy(own_cluster, tmp_path):
     wait_for_problem("master_key_missing", member, cluster.nodes)
     assert "rustfs_metadata_master_key_missing 1" in member.admin("/metrics")[1]
     assert "rustfs_metadata_master_key_missing 0" in cluster.nodes[0].admin("/metrics")[1]
-    wait_until(lambda: "Users are refused" in member.log(), 60, member.log)
+    wait_until(lambda: "Requests from users are rejected" in member.log(), 60, member.log)
 
 
 def test_a_clone_and_a_rollback_are_named(own_cluster, tmp_path):

@@ -319,7 +319,7 @@ def test_keys_outlive_the_master_key_that_they_were_made_under(own_cluster):
         return LightClient(node.s3_port, access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"]).request("GET", "/").status
 
     assert restart("the-secret-of-the-cluster") == 200
-    wait_until(lambda: "The present master key opens" in node.log(), 30, node.log)
+    wait_until(lambda: "decrypted with the current master key" in node.log(), 30, node.log)
     (node.data / "master.key").unlink()
     assert restart("the-secret-of-the-cluster") == 200
     assert restart("the-secret-of-another-one") == 503

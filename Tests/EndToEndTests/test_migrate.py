@@ -87,7 +87,7 @@ def test_damaged_bytes_never_appear_and_a_passing_error_is_overcome(source, serv
 
     source.fault = fault
     failed = failures(migrate(source, server, "damaged", code=1))
-    assert failed == dict.fromkeys(["damaged/small", "damaged/parts"], "the bytes do not match their checksum")
+    assert failed == dict.fromkeys(["damaged/small", "damaged/parts"], "the data does not match its checksum")
     assert not errors and [each["Key"] for each in s3.list_objects_v2(Bucket="damaged")["Contents"]] == ["good"]
 
 

@@ -18,7 +18,7 @@ from support.migration import PARTS, VARIABLES, fill, migrate, read, running_sou
 from support.source import MINIO
 
 ENCRYPTION = "x-amz-server-side-encryption"
-MISMATCH = "the bytes do not match their checksum"
+MISMATCH = "the data does not match its checksum"
 
 
 @pytest.fixture

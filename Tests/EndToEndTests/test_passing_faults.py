@@ -98,7 +98,7 @@ def test_a_follower_serves_again_when_its_disk_has_room(own_cluster, tmp_path):
             if "The replica has stopped" in node.log():
                 break
             assert put(other, f"/files/{number}", os.urandom(120_000)) == 200
-        logged(node, "The restart has to wait")
+        logged(node, "The restart is waiting for resources")
         assert node.admin("/health/live", 30)[0] == 200 and not node.is_ready() and restarts(node) == 0
         disk.clear()
         serves_again(node)
@@ -146,7 +146,7 @@ def test_an_io_error_fails_the_liveness_check_and_each_interface_logs_the_cause_
     lines = [line for line in single.log().splitlines() if "A request has failed" in line]
     assert all("Input/output error" in line for line in lines) and len(lines) < 10
     assert any("status=500" in line for line in lines) and any("interface=gRPC" in line for line in lines)
-    assert "restarts itself" not in single.log()
+    assert "restart itself" not in single.log()
 
 
 def test_the_soft_limit_of_descriptors_is_raised(single):
@@ -160,7 +160,7 @@ def test_clients_leave_descriptors_for_storage_with_a_hard_limit_of_1024(single)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))
     single.command_prefix = ["prlimit", "--nofile=1024:1024"]
     start(single)
-    assert "The limit of open files is low" in single.log()
+    assert "The open file limit is low" in single.log()
     with contextlib.ExitStack() as connections:
         for port, count in ((single.grpc_port, 500), (single.admin_port, 100), (single.s3_port, 1000)):
             for _ in range(count):

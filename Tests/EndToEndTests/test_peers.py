@@ -96,7 +96,7 @@ def test_nodes_with_certificates_are_one_cluster_and_a_stranger_stays_outside(se
         return "a connection failed before its handshake" in node.log().removeprefix(before[node.number])
 
     wait_until(lambda: refused(leader) and refused(other), 20, lambda: leader.log()[-2000:])
-    wait_until(lambda: "there is no connection with a peer" in odd.log(), 20, "the stranger says so, too")
+    wait_until(lambda: "cannot connect to a peer" in odd.log(), 20, "the stranger says so, too")
     assert put(other, "without", b"1").status == 200
     assert not odd.is_ready()
     # Said once, however often it tries.
@@ -161,7 +161,7 @@ def test_a_node_with_another_secret_or_none_stays_outside_and_learns_nothing(own
         configure(cluster, odd, **security)
         before = odd.log()
         odd.start()
-        wait_until(lambda: "there is no connection with a peer" in odd.log().removeprefix(before), 20, odd.log)
+        wait_until(lambda: "cannot connect to a peer" in odd.log().removeprefix(before), 20, odd.log)
         assert put(leader, "without").status == 200 and not odd.is_ready()
     # Said once, however often it tries.
     assert leader.log().count("a connection failed before its handshake") == 1
@@ -196,7 +196,7 @@ def test_a_cluster_gets_a_secret_and_another_one_by_rolling_restarts_and_no_requ
     configure(cluster, odd, secret_file=old)
     before = odd.log()
     odd.start()
-    wait_until(lambda: "there is no connection with a peer" in odd.log().removeprefix(before), 20, "the first secret is over")
+    wait_until(lambda: "cannot connect to a peer" in odd.log().removeprefix(before), 20, "the first secret is over")
     assert put(cluster.nodes[1], "last").status == 200 and not odd.is_ready()
 
 

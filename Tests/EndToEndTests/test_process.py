@@ -76,9 +76,9 @@ def test_a_port_in_use_ends_the_server_in_order(own_server, endpoint):
         command[command.index(option) + 1] = address
         ended = subprocess.run(command, capture_output=True, text=True, timeout=60)
     assert ended.returncode == 1 and ended.stdout == "", ended
-    reason = f"{endpoint} endpoint: cannot listen on {address}: the address is already in use; change it by"
+    reason = f"{endpoint} endpoint: cannot listen on {address}: the address is already in use; change it with"
     assert f"rustfs-metadata: {reason}" in ended.stderr and option in ended.stderr
-    assert ended.stderr.index("Stopping") < ended.stderr.index("The server ends with an error")
+    assert ended.stderr.index("Stopping") < ended.stderr.index("The server is exiting with an error")
 
 
 def test_grpc_is_switched_off(own_server):
@@ -98,8 +98,7 @@ def test_default_credentials_are_warned_about(own_server):
     own_server.start()
     assert not any("default" in line.lower() and "credential" in line.lower() for _, line in own_server.lines)
     assert not any("a-secret-of-mine" in line for _, line in own_server.lines)
-    with pytest.raises(Exception):
-        make_client(own_server).list_buckets()
+    assert error_of(make_client(own_server).list_buckets)[:2] == (403, "InvalidAccessKeyId")
 
 
 @pytest.mark.parametrize(
@@ -295,7 +294,7 @@ def test_sighup_has_the_certificates_read_again(own_server, tmp_path):
     assert second != first
     (tmp_path / "cert.pem").write_text(first)
     own_server.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: "the old ones stay" in own_server.log_tail(), what="a line about the key of another certificate")
+    wait_for(lambda: "keeping the old ones" in own_server.log_tail(), what="a line about the key of another certificate")
     assert shown() == second
     assert own_server.stop() == 0
 

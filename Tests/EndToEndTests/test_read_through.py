@@ -83,7 +83,7 @@ def test_no_other_spelling_of_a_key_reads_it(source, switch, own_server):
 def test_a_key_that_the_node_does_not_find_is_not_given_up(source, switch, own_server):
     switch("missed", [("k", b"old")])
     source.fault = lambda method, target, *_: target == "/missed/k" and (404, b"<Error><Code>NoSuchKey</Code></Error>")
-    assert "does not find" in migrate(source, own_server, "missed", code=1)["failures"][0]["why"]
+    assert "cannot find" in migrate(source, own_server, "missed", code=1)["failures"][0]["why"]
     source.fault = None
     migrate(source, own_server, "missed")
     assert read(without_source(own_server), "missed", "k") == b"old"
@@ -182,7 +182,7 @@ def test_writes_find_what_the_source_has_and_outlast_the_copy(source, switch, ow
     check(s3)
     assert migrate(source, own_server, bucket)["settled"] == len(keys)
     s3 = without_source(own_server)
-    assert "was read through" in migrate(source, own_server, bucket, code=1)["failures"][0]["why"]
+    assert "was a read-through bucket" in migrate(source, own_server, bucket, code=1)["failures"][0]["why"]
     check(s3)
     assert history(s3, bucket, "deleted") == ([b"old", None] if versioned else [])
 

@@ -107,5 +107,5 @@ def test_a_disk_that_is_not_mounted_at_the_upgrade_is_noticed(archive, part):
     (node.data / part).rename(cluster.directory / "unmounted")
     (node.data / part).mkdir()
     done = backups.run("--config", node.configuration_path)
-    assert done.returncode == 1 and f"{node.data / part} (" in done.stderr and "Is its disk mounted" in done.stderr, done.stderr
+    assert done.returncode == 1 and f"{node.data / part} (" in done.stderr and "that its disk is mounted" in done.stderr, done.stderr
     assert not list((node.data / part).iterdir()) and not list(node.data.rglob("MARK"))

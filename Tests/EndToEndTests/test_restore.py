@@ -331,7 +331,7 @@ def test_bodies_that_are_absent_are_counted_and_nothing_changes(shared):
     assert shared.nodes[0].client().request("DELETE", name).status == 204
     wait_for_same_bodies(shared.nodes, large(shared.contents) - 1)
     message = refused(shared.nodes[1], shared.without_data, "BodiesMissing")
-    assert f"names 1 bodies ({700 * KIB} bytes)" in message and "made with data" in message
+    assert f"refers to 1 bodies ({700 * KIB} bytes)" in message and "made with data" in message
     assert get(shared.nodes[1], name).status == 404
     # It is in the other file.
     restored(shared.nodes[1], shared.with_data)
@@ -368,7 +368,7 @@ def test_what_is_no_snapshot_or_not_there_is_refused(shared, tmp_path):
     for path in (foreign, foreign_link, pipe, tmp_path, tmp_path / "empty.snap", tmp_path / "none.snap", foreign / "below.snap"):
         message = refused(shared.nodes[0], path, "InvalidFile")
         assert message.replace(str(path), "PATH") == (
-            "The snapshot was not restored: There is no snapshot file at PATH that this node can read. Its log says more.")
+            "The snapshot was not restored: There is no snapshot file at PATH that this node can read. See its log for details.")
     assert "no such file" in shared.nodes[0].log().lower()
     message = refused(shared.nodes[0], "relative.snap", "InvalidPath", exit_code=64)
     assert "absolute" in message
@@ -393,7 +393,7 @@ def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_clu
     mixed = own_cluster()
     mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
     mixed.start()
-    assert "this restore needs version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
+    assert "this restore requires version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
 
 
 def test_two_administrators_at_once(shared):
@@ -423,7 +423,7 @@ def test_a_node_of_no_cluster_has_the_other_way(own_cluster, shared):
 
 def test_the_progress_is_told(shared):
     done = rustfs_admin("metadata", "snapshot", "restore", "--path", shared.with_data, "--yes", node=shared.nodes[1])
-    assert done.code == 0 and "The cluster has the state of" in done.out and str(shared.with_data) in done.out
+    assert done.code == 0 and "The cluster was restored from" in done.out and str(shared.with_data) in done.out
     status, answer = ask(shared.nodes[1], "GET", "/metadata/restores")
     assert status == 200 and answer["state"] == "done" and answer["entry"] > 0
     status, answer = ask(shared.nodes[1], "GET", "/metadata/status")

@@ -63,12 +63,12 @@ def test_a_wrong_certificate_file_is_explained_without_the_words_of_a_library(tm
             [str(BINARY), "--config", "server.yaml", "--check-config"], capture_output=True, text=True, timeout=60, cwd=tmp_path,
             check=False)
 
-    assert "it holds no certificate: its first block is 'PRIVATE KEY'\n" in check("key.pem", "cert.pem").stderr
-    assert "it does not fit the certificate in cert.pem\n" in check("cert.pem", "other-key.pem").stderr
+    assert "it contains no certificate: its first block is 'PRIVATE KEY'\n" in check("key.pem", "cert.pem").stderr
+    assert "it does not match the certificate in cert.pem\n" in check("cert.pem", "other-key.pem").stderr
     webhook = check("cert.der", "key.pem", "notifications: {webhooks: [{name: a, url: 'https://127.0.0.1:1', ca_file: key.pem}]}")
     assert webhook.returncode == 0 and "warning: notifications.webhooks[0].ca_file: 'key.pem' cannot be used" in webhook.stdout
     refused = rustfs_admin("user", "list", "--endpoint", "https://127.0.0.1:1", "--ca-cert", tmp_path / "key.pem")
-    assert refused.code == 66 and "holds no certificate" in refused.err
+    assert refused.code == 66 and "contains no certificate" in refused.err
 
 
 def test_a_refused_document_names_the_cause(admin, server, s3, bucket, tmp_path):
@@ -126,5 +126,5 @@ def test_the_command_that_was_probably_meant(typed, meant):
 
 def test_without_a_likely_command_all_are_listed():
     run = rustfs_admin("bucket", "frobnicate")
-    assert run.code == 64 and "It has: rewind" in run.err
+    assert run.code == 64 and "Available commands: rewind" in run.err
     assert rustfs_admin("help", "user").code == 0 and rustfs_admin("user", "--help").code == 0

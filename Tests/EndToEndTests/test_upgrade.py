@@ -78,7 +78,7 @@ def test_a_cluster_is_upgraded_node_by_node_and_can_go_back_until_the_last(clust
     third.start()
     wait_until(lambda: third.ended() is not None, 30, third.log)
     assert third.kill() not in (0, None)
-    assert f"rustfs-metadata: the cluster is at version {NEWEST}, which this build does not know: start a build that does" in third.log()
+    assert f"rustfs-metadata: the cluster is at version {NEWEST}, which this build does not support: start a newer build" in third.log()
     third.environment = NEWER
     third.start()
     wait_until(third.is_ready, 60, third.log)

@@ -103,7 +103,7 @@ def test_other_tokens_open_nothing(trusting_server, provider, role):
         ((400, "IDPCommunicationError"), provider.token(iss="http://127.0.0.1:1")),
     ):
         assert error_of(lambda: assume(trusting_server, role, wrong))[:2] == expected
-    wait_for(lambda: "The keys of an identity provider cannot be fetched" in trusting_server.log_tail(), what="a line in the log")
+    wait_for(lambda: "Failed to fetch the keys of an identity provider" in trusting_server.log_tail(), what="a line in the log")
 
 
 def test_the_policies_of_a_role_see_whose_session_it_is(trusting_server, provider):
@@ -152,7 +152,7 @@ def test_a_policy_names_a_provider_that_is_configured(trusting_server, provider,
         iam.put_role_policy(RoleName="gallery", PolicyName="p", PolicyDocument=json.dumps({"Statement": statement}))
 
     status, _, response = error_of(lambda: deny(f"{provider.name}x:sub", SUBJECT))
-    assert status == 400 and f"no claim of a configured OpenID provider: {provider.name}" in response["Error"]["Message"]
+    assert status == 400 and f"not a claim of a configured OpenID provider: {provider.name}" in response["Error"]["Message"]
     deny("aws:FederatedProvider", answer["Provider"])
     assert error_of(s3.list_buckets)[1] == "AccessDenied"
     deny("aws:FederatedProvider", answer["Provider"] + "x")

@@ -1,5 +1,5 @@
 import GRPCServer
-import HTTPServer
+import HTTP1Server
 import NIOCore
 import NIOHPACK
 import NIOHTTP2
@@ -58,7 +58,8 @@ import Testing
         let method = GRPCMethod.unary { (_: Text, context) in
             let remaining = context.deadline.map { $0 - .now() } ?? .zero
             let facts = [
-                context.headers.first(name: "authorization") ?? "", "\(context.binaryHeader("key-bin") ?? [])",
+                context.headers.first(name: "authorization") ?? "",
+                "\(context.headers.first(name: "key-bin").flatMap(GRPCBinaryHeader.decode) ?? [])",
                 "\(remaining > .seconds(50) && remaining <= .seconds(60))", context.peer.remoteAddress?.ipAddress ?? "",
                 "\(context.peer.isSecure)", "\(context.peer.eventLoop.inEventLoop)",
             ]
@@ -76,8 +77,9 @@ import Testing
     @Test("An error has its code, its text and its details")
     func errors() async throws {
         struct Secret: Error {}
+        let violation = Google_Rpc_BadRequest.FieldViolation.with { ($0.field, $0.description_p) = ("key", "is empty") }
         let status = GRPCStatus(.aborted, "100 % für alle\n").with(reason: "LOCK_HELD", domain: "test", metadata: ["a": "b"])
-            .with(retryDelay: .milliseconds(1500)).with(violations: [("key", "is empty")])
+            .with(retryDelay: .milliseconds(1500)).with(Google_Rpc_BadRequest.with { $0.fieldViolations = [violation] })
         let methods: [String: GRPCMethod] = [
             "Now": .unary { (_: Text, _) in GRPCReply<Text>.failed(status) },
             "Thrown": .unary { (_: Text, _) in GRPCReply<Text>.later { throw status } },

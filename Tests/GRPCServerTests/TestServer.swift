@@ -1,5 +1,5 @@
 import GRPCServer
-import HTTPServer
+import HTTP1Server
 import Logging
 import NIOCore
 import NIOPosix

@@ -15,6 +15,7 @@ private struct Specimen {
     init(flushed: Bool) throws {
         directory = try TemporaryDirectory()
         let live = directory.appending("live")
+        let deadline = ContinuousClock.now + .seconds(120)
         let store = try RocksDBStore(path: live, families: Self.families)
         for index in 0..<20 {
             let transaction = store.makeTransaction()
@@ -25,6 +26,11 @@ private struct Specimen {
         if flushed {
             try store.flush()
             store.close()
+        }
+        // RocksDB deletes the manifest that it created the store with in the background. Damage to that one would go unnoticed.
+        while try FileManager.default.contentsOfDirectory(atPath: live).count(where: { $0.hasPrefix("MANIFEST") }) > 1 {
+            try #require(ContinuousClock.now < deadline, "the obsolete manifest was not deleted")
+            Thread.sleep(forTimeInterval: 0.01)
         }
         // Copied while it is open, when not flushed: this is what a crash leaves.
         try FileManager.default.copyItem(atPath: live, toPath: path)
@@ -109,7 +115,7 @@ struct RocksDBDamageTests {
         let original = try specimen.bytes(file)
         let pristine = specimen.directory.appending("pristine")
         try FileManager.default.copyItem(atPath: specimen.path, toPath: pristine)
-        var silent = 0
+        var silent: [Int] = []
         // A prime step meets every part of the file; the last 60 bytes hold a table's footer, the first a record's header.
         let step = max(1, original.count / 48) | 1
         let offsets = Set(stride(from: 0, to: original.count, by: step)).union(0..<min(8, original.count))
@@ -121,7 +127,7 @@ struct RocksDBDamageTests {
             bytes[offset] ^= 0x81
             try specimen.write(bytes, to: file)
             let errors = specimen.readAll("offset \(offset) of \(file)")
-            if errors.isEmpty { silent += 1 }
+            if errors.isEmpty { silent.append(offset) }
             for error in errors {
                 #expect(error.code == .corruption, "offset \(offset): \(error)")
                 // A damaged CURRENT names a manifest that is not there, and that name is what can be said.
@@ -129,7 +135,7 @@ struct RocksDBDamageTests {
                 #expect(names.contains { error.detail.contains(specimen.path + $0) }, "offset \(offset): \(error)")
             }
         }
-        #expect(damage.hasPadding ? silent < 40 : silent == 0)
+        #expect(damage.hasPadding ? silent.count < 40 : silent.isEmpty, "unnoticed in \(file): \(silent)")
     }
 
     @Test("is refused when a file is missing", arguments: [".sst", ".blob", "MANIFEST", "CURRENT"])

@@ -117,7 +117,7 @@ struct MinIOPolicyTests {
     func negations() throws {
         let actions = try Subject(#"{"Effect":"Allow","NotAction":"s3:GetObjectVersion","Resource":"arn:aws:s3:::*"}"#)
         #expect(actions.allows(.putObject, "data/a") && !actions.allows(.getObject, "data/a"))
-        #expect(!actions.allows(.createUser, "*") && actions.loses("administration"))
+        #expect(!actions.allows(.createUser, "*") && actions.loses("admin actions"))
         let resources = try Subject(#"{"Effect":"Allow","Action":"s3:*","NotResource":"arn:aws:s3:::data/*"}"#)
         #expect(resources.allows(.putBucketPolicy, "other") && !resources.allows(.putBucketPolicy, "data"))
         let denial = try Subject(everything, #"{"Effect":"Deny","Action":"s3:*","NotResource":"arn:aws:s3:::data/a*"}"#)

@@ -1,7 +1,7 @@
-import Metadata
+import MetadataState
 import Migration
-import S3API
 import Testing
+import TextFormats
 
 @Suite("Delimiters at other servers")
 struct SourceFoldingTests {

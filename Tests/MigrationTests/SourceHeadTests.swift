@@ -1,4 +1,4 @@
-import Metadata
+import MetadataState
 import Migration
 import NIOHTTP1
 import Testing

@@ -1,6 +1,6 @@
 import Migration
-import S3API
 import Testing
+import TextFormats
 
 @Suite("Listings of other servers")
 struct SourcePageTests {

@@ -1,11 +1,13 @@
+import Engines
 import Foundation
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import Notifications
 import S3API
 import Synchronization
 import Testing
+import TextFormats
 
 @Suite("A target hears of every change, in order")
 struct DeliveryTests {
@@ -46,18 +48,18 @@ struct DeliveryTests {
     private static let owner = Owner(canonicalID: "owner", displayName: "")
     private static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    private func put(_ keys: [String], _ engine: LocalMetadataEngine) async throws {
+    private func put(_ keys: [String], _ engine: LocalEngine) async throws {
         for key in keys {
-            _ = try await engine.putObject(
+            _ = try await engine.write(
                 PutObject(
                     bucket: Self.bucket, key: ObjectKey(validated: Array(key.utf8)), body: .inline(ByteBuffer()),
-                    etag: ETag(high: 0, low: 0), owner: Self.owner))
+                    etag: EntityTag(high: 0, low: 0), owner: Self.owner))
         }
     }
 
     /// Makes the bucket with a rule for all new objects.
-    private func makeBucket(_ engine: LocalMetadataEngine) async throws {
-        try await engine.createBucket(CreateBucket(name: "b", owner: Self.owner, location: ""))
+    private func makeBucket(_ engine: LocalEngine) async throws {
+        try await engine.write(CreateBucket(name: "b", owner: Self.owner, location: ""))
         try await put(["before"], engine)
         let feed = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0))
         let queue = XMLElement(
@@ -68,15 +70,15 @@ struct DeliveryTests {
             ])
         var configuration = try NotificationConfiguration(XMLElement(name: "", children: [queue]))
         configuration.rules[0].start = .init(history: feed.history, index: feed.end.index)
-        try await engine.setBucketDocument(
+        try await engine.write(
             SetBucketDocument(bucket: Self.bucket, kind: .notification, bytes: configuration.stored))
     }
 
-    private func withEngine(in directory: URL, _ body: (LocalMetadataEngine) async throws -> Void) async throws {
-        var configuration = LocalMetadataEngineConfiguration(
+    private func withEngine(in directory: URL, _ body: (LocalEngine) async throws -> Void) async throws {
+        var configuration = LocalEngineConfiguration(
             keyValuePath: directory.path + "/kv", objectDataPath: directory.path + "/mx", logger: Self.logger)
         configuration.reservedByteCount = 0
-        let engine = try LocalMetadataEngine(configuration)
+        let engine = try LocalEngine(configuration)
         do { try await body(engine) } catch {
             await engine.close()
             throw error
@@ -85,7 +87,7 @@ struct DeliveryTests {
     }
 
     private func withNotifier(
-        _ engine: LocalMetadataEngine, _ target: Target, _ figures: DeliveryFigures = DeliveryFigures(),
+        _ engine: LocalEngine, _ target: Target, _ figures: DeliveryFigures = DeliveryFigures(),
         _ body: () async throws -> Void
     ) async throws {
         let notifier = Notifier(engine: engine, region: "", figures: figures, logger: Self.logger) { true }

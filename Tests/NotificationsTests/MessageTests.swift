@@ -1,5 +1,5 @@
 import Foundation
-import Metadata
+import MetadataState
 import Notifications
 import S3API
 import Testing
@@ -13,7 +13,8 @@ struct MessageTests {
             record: ChangeRecord(
                 .objectCreated, timestamp: 1_795_499_050_007, precedingByteCount: 0,
                 cause: ChangeCause(actor: "AIDA", means: .copy), bucket: "b", bucketID: BucketID(1), key: Array("a b/ü".utf8),
-                versionID: .version(CommitPosition(index: 0x1F, offset: 2)), size: 5, etag: ETag(high: 1, low: 2, partCount: 3))
+                versionID: .version(CommitPosition(index: 0x1F, offset: 2)), size: 5,
+                etag: EntityTag(high: 1, low: 2, partCount: 3))
         )
         let bucket = BucketInfo(
             name: "b", createdMilliseconds: 0, owner: Owner(canonicalID: "owner", displayName: "O"), versioning: .enabled,

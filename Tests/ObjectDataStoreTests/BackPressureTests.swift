@@ -1,5 +1,5 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Logging
 import NIOCore
 import NIOPosix

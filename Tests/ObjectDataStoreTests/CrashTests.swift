@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 /// The design's promise about bodies: a finished one survives, anything else is never read as one. Tried at each operation.

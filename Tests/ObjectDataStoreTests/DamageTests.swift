@@ -1,9 +1,9 @@
+import BodyIdentity
 import Checksum
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite struct DamageTests {

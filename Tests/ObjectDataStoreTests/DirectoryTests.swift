@@ -1,10 +1,10 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import Logging
 import NIOCore
 import NIOPosix
 import ObjectDataStore
-import StoredBodies
 import Synchronization
 import Testing
 

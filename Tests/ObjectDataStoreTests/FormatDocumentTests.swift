@@ -1,6 +1,6 @@
-import FileSystem
+import BodyIdentity
+import FileAccess
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite struct FormatDocumentTests {

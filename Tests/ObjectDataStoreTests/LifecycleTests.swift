@@ -1,9 +1,9 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import Logging
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 @Suite struct LifecycleTests {

@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 /// Bodies that another node has named: received, and written again in the place of damaged ones.

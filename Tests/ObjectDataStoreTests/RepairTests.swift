@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Testing
 
 /// A damaged block that another copy puts right.

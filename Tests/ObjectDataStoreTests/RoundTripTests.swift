@@ -1,11 +1,11 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import Logging
 import NIOCore
 import NIOPosix
 import ObjectDataStore
 import RandomTestKit
-import StoredBodies
 import Testing
 
 @Suite struct RoundTripTests {

@@ -1,11 +1,11 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import Logging
 import NIOCore
 import NIOPosix
 import ObjectDataStore
 import RandomTestKit
-import StoredBodies
 import Testing
 
 /// Stores on a file system with faults. A crash is one call; another store on the same disk is the next start.

@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
-import StoredBodies
 import Synchronization
 import Testing
 

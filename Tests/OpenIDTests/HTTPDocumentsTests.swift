@@ -67,12 +67,12 @@ struct HTTPDocumentsTests {
     func answers() async throws {
         try await withServer { address async throws in
             #expect(try await fetch("http://\(address)/echo?a=b") == address)
-            #expect(try await fetch("http://\(address)/moved") == "answers 302")
-            #expect(try await fetch("http://\(address)/large") == "cannot be fetched: its answer is too long")
-            #expect(try await fetch("http://\(address)/announced") == "cannot be fetched: its answer is too long")
+            #expect(try await fetch("http://\(address)/moved") == "returned status 302")
+            #expect(try await fetch("http://\(address)/large") == "cannot be fetched: its response is too long")
+            #expect(try await fetch("http://\(address)/announced") == "cannot be fetched: its response is too long")
             #expect(try await fetch("http://\(address)/cut").hasPrefix("cannot be fetched: "))
             #expect(try await fetch("http://\(address)/closed") == "cannot be fetched: the connection was closed")
-            #expect(try await fetch("http://\(address)/slow", secondsMax: 1) == "cannot be fetched: no answer in time")
+            #expect(try await fetch("http://\(address)/slow", secondsMax: 1) == "cannot be fetched: the request timed out")
             #expect(try await fetch("https://\(address)/echo?a=b").hasPrefix("cannot be fetched: "))
         }
     }

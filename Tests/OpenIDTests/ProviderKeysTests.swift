@@ -66,15 +66,15 @@ struct ProviderKeysTests {
 
     /// The provider's configuration and set of keys, and the reason for the operator.
     static let unusable: [(String, String, String)] = [
-        ("{}", "{}", "its configuration names another issuer, or none"),
-        (#"{"issuer":"https://login.example.com"}"#, "{}", "its configuration names another issuer, or none"),
+        ("{}", "{}", "its configuration has a missing or different issuer"),
+        (#"{"issuer":"https://login.example.com"}"#, "{}", "its configuration has a missing or different issuer"),
         (#"{"issuer":"\#(TestProvider.issuer)"}"#, "{}", "its configuration has no jwks_uri"),
         (#"{"issuer":"\#(TestProvider.issuer)","jwks_uri":"http://127.0.0.1/k"}"#, "{}", "http://127.0.0.1/k is not encrypted"),
         (#"{"issuer":"\#(TestProvider.issuer)","jwks_uri":"file:///k"}"#, "{}", "file:///k does not begin with https://"),
         (
             #"{"issuer":"\#(TestProvider.issuer)","jwks_uri":"\#(TestProvider.issuer)/keys"}"#,
             "{\"keys\":[\(Array(repeating: "{}", count: 101).joined(separator: ","))]}",
-            "\(TestProvider.issuer)/keys has no set of keys, or one that is too large"
+            "\(TestProvider.issuer)/keys returned no key set, or one that is too large"
         ),
     ]
 

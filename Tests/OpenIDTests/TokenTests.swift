@@ -49,7 +49,7 @@ struct TokenTests {
         "Headers that are not understood are refused",
         arguments: [
             (#"{"alg":"none","kid":"ec"}"#, "its algorithm"), (#"{"alg":"HS256","kid":"ec"}"#, "its algorithm"),
-            (#"{"kid":"ec"}"#, "its algorithm"), (#"{"alg":"ES256"}"#, "its header names no key"),
+            (#"{"kid":"ec"}"#, "its algorithm"), (#"{"alg":"ES256"}"#, "its header has no key ID"),
             (#"{"alg":"ES256","kid":"ec","crit":["b64"],"b64":false}"#, "its header has critical"),
             (#"{"alg":"none","alg":"ES256","kid":"ec"}"#, "its header cannot be read"), ("[]", "its header cannot be read"),
             (#"{"alg":"ES256","kid":"ec","x":"\#(String(repeating: "x", count: 8192))"}"#, "its header cannot be read"),
@@ -81,7 +81,7 @@ struct TokenTests {
         }
         for more in ["A", "=", ".", " ", "\n"] { #expect(await refusal(token + more.utf8) != nil) }
         #expect(
-            await refusal([UInt8](repeating: UInt8(ascii: "."), count: 20_001)) == .malformed("it has more than 20000 bytes"))
+            await refusal([UInt8](repeating: UInt8(ascii: "."), count: 20_001)) == .malformed("it is larger than 20000 bytes"))
     }
 
     @Test("Only keys that are for signatures, strong enough and of the token's algorithm count")

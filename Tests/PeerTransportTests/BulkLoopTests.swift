@@ -173,7 +173,7 @@ struct BulkLoopTests {
                     try await waitUntil { raw.isClosed }
                 }
             }
-            #expect(node.log.count("what no peer sends") == 2, "\(node.log.lines)")
+            #expect(node.log.count("violated the peer protocol") == 2, "\(node.log.lines)")
             #expect(!control.isClosed)
         }
     }

@@ -18,7 +18,7 @@ struct FloodTests {
             try await waitUntil { first.isClosed }
             #expect(!second.isClosed && !peer.isClosed)
             #expect(try await node.statistics().handshakesEvicted == 1)
-            #expect(node.log.count("have not finished their handshake") == 1)
+            #expect(node.log.count("too many pending handshakes") == 1)
         }
     }
 
@@ -46,7 +46,7 @@ struct FloodTests {
             #expect(try await first.isConnected(to: 2))
             #expect(first.count(.connectionLost(2)) == 0)
             #expect(try await second.statistics().connectionsOpen < 100)
-            #expect(second.log.count("have not finished their handshake") == 1)
+            #expect(second.log.count("too many pending handshakes") == 1)
             flood.cancel()
             await flood.value
         }

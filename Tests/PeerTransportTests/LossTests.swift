@@ -168,7 +168,7 @@ struct LossTests {
             try await first.run { $0.setContacts([PeerContact(node: 2, incarnation: nil, address: address)]) }
             try await first.contact(second)
             try await waitUntil { try await first.isConnected(to: 2) }
-            #expect(first.log.count("no host and port") == 1)
+            #expect(first.log.count("not a valid host and port") == 1)
         }
     }
 }

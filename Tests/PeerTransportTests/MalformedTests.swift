@@ -59,7 +59,7 @@ struct MalformedTests {
                 try await waitUntil { raw.isClosed }
                 #expect(raw.received.readableBytes == 0)
             }
-            #expect(node.log.count("what no peer sends") == 1)
+            #expect(node.log.count("violated the peer protocol") == 1)
             #expect(try await node.statistics().malformedConnections == 3)
             try await expectService(node)
         }
@@ -82,7 +82,7 @@ struct MalformedTests {
                 try await waitUntil { raw.isClosed }
                 #expect(raw.received.readableBytes == 0)
             }
-            #expect(node.log.count("what no peer sends") == 1)
+            #expect(node.log.count("violated the peer protocol") == 1)
             #expect(try await node.statistics().malformedConnections == 3)
             try await expectService(node)
         }
@@ -106,7 +106,7 @@ struct MalformedTests {
             try await raw.send(Array(FrameTests.frame(ByteBuffer(string: "good")).readableBytesView) + input.bytes)
             try await waitUntil { raw.isClosed }
             #expect(node.frames.count == 1)
-            #expect(node.log.count("what no peer sends") == 1)
+            #expect(node.log.count("violated the peer protocol") == 1)
             // This node closed it: that is no sign of the peer's end.
             #expect(node.events.isEmpty)
             try await expectService(node)
@@ -122,7 +122,7 @@ struct MalformedTests {
                 $0.setContacts([PeerContact(node: 2, incarnation: nil, address: address)])
             }
             try await waitUntil { acceptor.count.value >= 3 }
-            #expect(node.log.count("what no peer sends") == 1)
+            #expect(node.log.count("violated the peer protocol") == 1)
             #expect(node.events.isEmpty)
             #expect(try await node.statistics().malformedConnections >= 2)
         }
@@ -139,7 +139,7 @@ struct MalformedTests {
             try await waitUntil { first.isClosed && second.isClosed }
             #expect(first.received.readableBytes == 0 && second.received.readableBytes == 0)
             #expect(try await node.statistics().handshakeTimeouts == 2)
-            #expect(node.log.count("no handshake followed") == 1)
+            #expect(node.log.count("timed out before its handshake") == 1)
             try await expectService(node)
         }
     }

@@ -15,8 +15,8 @@ struct RefusalTests {
             try await first.run { $0.setContacts([contact]) }
             try await waitUntil { first.count(.refusedBy(contact.node, reason)) >= 3 }
             try await waitUntil { second.count(.refused(first.transport.identity, reason)) >= 3 }
-            #expect(first.log.count("a peer refuses this node") == 1, "\(first.log.lines)")
-            #expect(second.log.count("a peer is refused") == 1, "\(second.log.lines)")
+            #expect(first.log.count("a peer rejected this node") == 1, "\(first.log.lines)")
+            #expect(second.log.count("rejected a peer") == 1, "\(second.log.lines)")
             #expect(first.events.allSatisfy { $0 == .refusedBy(contact.node, reason) })
             #expect(try await first.statistics().refusals >= 3)
             #expect(second.frames.isEmpty)

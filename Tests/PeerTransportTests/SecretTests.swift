@@ -116,7 +116,7 @@ struct SecretTests {
                 try await second.send("back", to: first, lane: lane)
             }
             try await waitUntil { first.frames.count == 2 && second.frames.count == 2 }
-            #expect(!first.log.lines.contains { $0.contains("there is no connection") }, "\(first.log.lines)")
+            #expect(!first.log.lines.contains { $0.contains("cannot connect to a peer") }, "\(first.log.lines)")
         }
     }
 

@@ -1,5 +1,5 @@
-import LogTestKit
 import Foundation
+import LogTestKit
 import NIOCore
 import PeerTransport
 import Testing

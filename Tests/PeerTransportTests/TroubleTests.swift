@@ -16,10 +16,10 @@ struct TroubleTests {
             #expect(try await first.run { $0.trouble(with: 2) } == "\(gone.address): connection refused")
 
             try await secured.start(port: gone.port)
-            try await waitUntil { try await first.run { $0.trouble(with: 2) ?? "" }.contains("wants a secret") }
+            try await waitUntil { try await first.run { $0.trouble(with: 2) ?? "" }.contains("requires a secret") }
             try await waitUntil { try await secured.statistics().handshakesFailed >= 3 }
             try await secured.close()
-            #expect(first.log.count("there is no connection with a peer; it is tried again") == 2, "\(first.log.lines)")
+            #expect(first.log.count("cannot connect to a peer; retrying") == 2, "\(first.log.lines)")
         }
     }
 }

@@ -1,5 +1,5 @@
 import Checksum
-import FileSystem
+import FileAccess
 import Raft
 import RaftStorage
 

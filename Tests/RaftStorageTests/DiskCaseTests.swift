@@ -1,5 +1,5 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Raft
 import RaftStorage
 import Testing

@@ -1,4 +1,4 @@
-import FileSystem
+import FileAccess
 import Raft
 import RaftStorage
 import Testing

@@ -1,6 +1,6 @@
 import Dispatch
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Raft
 import RaftStorage
 import Synchronization

@@ -1,6 +1,6 @@
 import Foundation
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit

@@ -1,5 +1,5 @@
 package import KeyValueStore
-import Metadata
+import MetadataState
 package import Raft
 package import ReplicaCore
 

@@ -1,4 +1,4 @@
-package import Metadata
+package import MetadataState
 import NIOCore
 
 /// Operations that the tests propose.
@@ -18,7 +18,8 @@ package enum TestOperations {
             .putObject(
                 PutObject(
                     bucket: BucketReference(name: bucket, requiredOwner: nil), key: try ObjectKey(Array(key.utf8)),
-                    body: .inline(ByteBuffer(repeating: 7, count: byteCount)), etag: ETag(high: 0, low: value), owner: owner)))
+                    body: .inline(ByteBuffer(repeating: 7, count: byteCount)), etag: EntityTag(high: 0, low: value),
+                    owner: owner)))
     }
 
     package static func bytes(_ change: MetadataChange) -> [UInt8] {

@@ -1,5 +1,6 @@
-import FileSystem
+import FileAccess
 import Glibc
+import MetadataState
 import Raft
 import RaftStorage
 import ReplicaCore

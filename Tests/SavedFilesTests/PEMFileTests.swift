@@ -58,10 +58,10 @@ struct PEMFileTests {
             #expect(throws: SavedFile.Problem.self) { try read(text.utf8, reader) }?.description ?? ""
         }
         #expect(problem("", PEMFile.certificates) == "is empty")
-        #expect(problem("hello", PEMFile.certificates).hasPrefix("holds no certificate in PEM or DER"))
-        #expect(problem(key, PEMFile.certificates) == "holds no certificate: its first block is 'PRIVATE KEY'")
-        #expect(problem(certificate, PEMFile.privateKey) == "holds no private key for TLS: its first block is 'CERTIFICATE'")
-        #expect(problem(String(certificate.prefix(100)), PEMFile.certificates).contains("cut short"))
+        #expect(problem("hello", PEMFile.certificates).hasPrefix("contains no certificate in PEM or DER"))
+        #expect(problem(key, PEMFile.certificates) == "contains no certificate: its first block is 'PRIVATE KEY'")
+        #expect(problem(certificate, PEMFile.privateKey) == "contains no private key for TLS: its first block is 'CERTIFICATE'")
+        #expect(problem(String(certificate.prefix(100)), PEMFile.certificates).contains("truncated"))
         let encrypted = try Self.openssl("genpkey -algorithm ed25519 -aes256 -pass pass:made-up")
         #expect(problem(encrypted, PEMFile.privateKey).contains("needs a passphrase"))
     }

@@ -1,5 +1,5 @@
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 @Suite("What a new service has from the beginning on stands in the configuration")
@@ -36,7 +36,7 @@ struct BootstrapTests {
 
     private func errors(_ yaml: String, environment: [String: String] = [:]) -> [String] {
         do { _ = try load(yaml, environment: environment) } catch {
-            return (error as? ConfigurationError)?.diagnostics.filter { $0.severity == .error }.map(\.description) ?? [
+            return (error as? InvalidConfiguration)?.diagnostics.filter { $0.severity == .error }.map(\.description) ?? [
                 "\(error)"
             ]
         }
@@ -92,7 +92,7 @@ struct BootstrapTests {
             }
             #expect(
                 errors("bootstrap: {users: [{name: a}]}", environment: ["RUSTFS_BOOTSTRAP_FILE": path])
-                    .first?.contains("is given beside other keys") == true)
+                    .first?.contains("is set together with other keys") == true)
         }
     }
 
@@ -115,14 +115,14 @@ struct BootstrapTests {
         ("user: []", "t.yaml:2: bootstrap.user: unknown key; did you mean 'users'?"),
         ("users: [{policies: [a]}]", "t.yaml:2: bootstrap.users[0].name: is missing"),
         ("users: [{name: 'a b'}]", "t.yaml:2: bootstrap.users[0].name: must be visible ASCII"),
-        ("users: [{name: 'a/b'}]", "t.yaml:2: bootstrap.users[0].name: may only have letters, digits and _"),
+        ("users: [{name: 'a/b'}]", "t.yaml:2: bootstrap.users[0].name: may contain only letters, digits and _"),
         ("users:\n  - name: bob\n  - name: Bob", "t.yaml:4: bootstrap.users[1].name: the name of a user bob is used twice"),
         ("users: [{name: a, access_key: abc}]", "t.yaml:2: bootstrap.users[0].secret_key: is missing"),
         ("users: [{name: a, secret_key: 12345678}]", "t.yaml:2: bootstrap.users[0].access_key: is missing"),
         ("users: [{name: a, access_key: a/b, secret_key: 12345678}]", "t.yaml:2: bootstrap.users[0].access_key: must be"),
         (
             "users: [{name: a, access_key: rustfsadmin, secret_key: 12345678}]",
-            "t.yaml:2: bootstrap.users[0].access_key: is the access key of an account, too (s3.access_key)"
+            "t.yaml:2: bootstrap.users[0].access_key: is also the access key of an account (s3.access_key)"
         ),
         (
             "users:\n  - {name: a, access_key: abc, secret_key: 12345678}\n  - {name: b, access_key: abc, secret_key: 12345678}",
@@ -130,7 +130,7 @@ struct BootstrapTests {
         ),
         ("policies: [{name: a}]", "t.yaml:2: bootstrap.policies[0].document: is missing"),
         ("policies: [{name: a, document: text}]", "t.yaml:2: bootstrap.policies[0].document: must be a policy"),
-        ("policies: [{name: a, document: [b]}]", "t.yaml:2: bootstrap.policies[0].document: must be one value (policy)"),
+        ("policies: [{name: a, document: [b]}]", "t.yaml:2: bootstrap.policies[0].document: must be a single value (policy)"),
         ("buckets: [{name: a, versioning: 1}]", "t.yaml:2: bootstrap.buckets[0].versioning: is '1'"),
         ("file: /no/such/file", "/no/such/file: bootstrap.file: cannot be opened"),
     ]
@@ -152,7 +152,7 @@ struct BootstrapTests {
             #expect(errors("bootstrap: {file: '\(path)'}").first?.hasPrefix("\(path):") == true)
         }
         try withFile("policies:\n  - name: a\n    document: {}\n") { path in
-            let error = #expect(throws: ConfigurationError.self) {
+            let error = #expect(throws: InvalidConfiguration.self) {
                 try ServerConfiguration.parse(yaml: "bootstrap: {file: '\(path)'}", file: "t.yaml") { _, report in
                     report(.error, "bootstrap.policies[0].document", "is no policy")
                 }

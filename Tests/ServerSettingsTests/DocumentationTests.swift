@@ -1,5 +1,5 @@
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 /// Files of the repository, found from this source file.

@@ -1,5 +1,5 @@
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 @Suite("A bad configuration is refused with file, line and key")
@@ -8,7 +8,7 @@ struct ErrorTests {
     private func errors(
         _ yaml: String, environment: [String: String] = [:], flags: [String: String] = [:]
     ) -> [String] {
-        do throws(ConfigurationError) {
+        do throws(InvalidConfiguration) {
             _ = try ServerConfiguration.parse(yaml: yaml, file: "t.yaml", environment: environment, flags: flags)
             return []
         } catch {
@@ -27,18 +27,18 @@ struct ErrorTests {
             "t.yaml:3: s3.users[0].rank: unknown key"
         ),
         ("'<<': {data_dir: x}", "t.yaml:1: <<: unknown key"),
-        ("colours: red", "t.yaml:1: colours: unknown key; known here: data_dir, s3, admin"),
+        ("colours: red", "t.yaml:1: colours: unknown key; valid keys: data_dir, s3, admin"),
         // Wrong types.
-        ("s3: [1]", "t.yaml:1: s3: must hold keys and values, not a list"),
-        ("s3: text", "t.yaml:1: s3: must hold keys and values, not a single value"),
+        ("s3: [1]", "t.yaml:1: s3: must contain keys and values, not a list"),
+        ("s3: text", "t.yaml:1: s3: must contain keys and values, not a single value"),
         ("- a", "t.yaml:1: the file must consist of keys and values, not a list"),
         ("just text", "t.yaml:1: the file must consist of keys and values, not a single value"),
-        ("data_dir: [a]", "t.yaml:1: data_dir: must be one value (path), not a list"),
-        ("data_dir: {a: b}", "t.yaml:1: data_dir: must be one value (path), not a map of keys"),
+        ("data_dir: [a]", "t.yaml:1: data_dir: must be a single value (path), not a list"),
+        ("data_dir: {a: b}", "t.yaml:1: data_dir: must be a single value (path), not a map of keys"),
         ("data_dir:", "t.yaml:1: data_dir: has no value; it must be path"),
         ("s3:\n  users: {a: b}", "t.yaml:2: s3.users: must be a list"),
         ("s3:\n  users: text", "t.yaml:2: s3.users: must be a list"),
-        ("s3:\n  users: [text]", "t.yaml:2: s3.users[0]: must hold keys and values"),
+        ("s3:\n  users: [text]", "t.yaml:2: s3.users[0]: must contain keys and values"),
         (
             "s3:\n  limits:\n    max_header_count: many",
             "t.yaml:3: s3.limits.max_header_count: is 'many'; it must be a whole number"
@@ -59,13 +59,13 @@ struct ErrorTests {
         ("s3:\n  region: 'us east'", "t.yaml:2: s3.region: is 'us east'; a region is"),
         ("s3:\n  domains: text", "t.yaml:2: s3.domains: must be a list"),
         ("s3:\n  domains: {a: b}", "t.yaml:2: s3.domains: must be a list"),
-        ("s3:\n  domains: [a.b, {c: d}]", "t.yaml:2: s3.domains[1]: must be one value (domain name), not a map"),
+        ("s3:\n  domains: [a.b, {c: d}]", "t.yaml:2: s3.domains[1]: must be a single value (domain name), not a map"),
         ("s3:\n  domains:\n    - a.b\n    -\n", "t.yaml:4: s3.domains[1]: has no value"),
-        ("s3:\n  domains: [a_b]", "t.yaml:2: s3.domains[0]: is 'a_b', which is no domain name"),
-        ("s3:\n  domains: [10.0.0.1]", "t.yaml:2: s3.domains[0]: is '10.0.0.1', which is no domain name"),
-        ("s3:\n  domains: ['a.b:9000']", "t.yaml:2: s3.domains[0]: is 'a.b:9000', which is no domain name"),
-        ("s3:\n  domains: [.a.b]", "t.yaml:2: s3.domains[0]: is '.a.b', which is no domain name"),
-        ("s3:\n  domains: [a-.b]", "t.yaml:2: s3.domains[0]: is 'a-.b', which is no domain name"),
+        ("s3:\n  domains: [a_b]", "t.yaml:2: s3.domains[0]: is 'a_b', which is not a domain name"),
+        ("s3:\n  domains: [10.0.0.1]", "t.yaml:2: s3.domains[0]: is '10.0.0.1', which is not a domain name"),
+        ("s3:\n  domains: ['a.b:9000']", "t.yaml:2: s3.domains[0]: is 'a.b:9000', which is not a domain name"),
+        ("s3:\n  domains: [.a.b]", "t.yaml:2: s3.domains[0]: is '.a.b', which is not a domain name"),
+        ("s3:\n  domains: [a-.b]", "t.yaml:2: s3.domains[0]: is 'a-.b', which is not a domain name"),
         ("s3:\n  domains: [a.b, A.B]", "t.yaml:2: s3.domains[1]: the domain a.b is used twice, also by s3.domains[0]"),
         ("data_dir: ''", "t.yaml:1: data_dir: is empty"),
         ("data_dir: \"a\\0b\"", "t.yaml:1: data_dir: contains a control character"),
@@ -83,7 +83,10 @@ struct ErrorTests {
             "metadata:\n  engine_type: remote",
             "t.yaml:2: metadata.engine_type: is 'remote'; it must be one of local, replicated."
         ),
-        ("metadata:\n  engine_type: replicated", "t.yaml:2: metadata.engine_type: is 'replicated', but there is no section"),
+        (
+            "metadata:\n  engine_type: replicated",
+            "t.yaml:2: metadata.engine_type: is 'replicated', but the metadata.replication section is missing"
+        ),
         ("admin:\n  token: short", "t.yaml:2: admin.token: has 5 characters; it must have 16 to 256"),
         ("admin:\n  token: 'sixteen characters with blanks'", "t.yaml:2: admin.token: must be visible ASCII characters"),
         ("admin:\n  token_file: /no/such/file", "t.yaml:2: admin.token_file: '/no/such/file' cannot be opened: No such file"),
@@ -96,15 +99,15 @@ struct ErrorTests {
         // Contradictions.
         (
             "admin:\n  address: '127.0.0.1:9000'",
-            "t.yaml:2: admin.address: is 127.0.0.1:9000, which is the address of s3.address too"
+            "t.yaml:2: admin.address: is 127.0.0.1:9000, which is also the address of s3.address"
         ),
         (
             "s3:\n  address: '127.0.0.1:9100'",
-            "t.yaml:2: s3.address: is 127.0.0.1:9100, which is the address of admin.address too"
+            "t.yaml:2: s3.address: is 127.0.0.1:9100, which is also the address of admin.address"
         ),
         (
             "s3:\n  address: '127.0.0.1:9200'\ngrpc:\n  address: '127.0.0.1:9200'",
-            "t.yaml:4: grpc.address: is 127.0.0.1:9200, which is the address of s3.address too"
+            "t.yaml:4: grpc.address: is 127.0.0.1:9200, which is also the address of s3.address"
         ),
         ("grpc:\n  address: of", "t.yaml:2: grpc.address: is 'of'; it must be host:port or off"),
         (
@@ -113,7 +116,7 @@ struct ErrorTests {
         ),
         (
             "metadata:\n  local:\n    kv_path: /x\n    mx_path: /x/y",
-            "t.yaml:4: metadata.local.mx_path: '/x/y' lies inside metadata.local.kv_path's '/x'"
+            "t.yaml:4: metadata.local.mx_path: '/x/y' is inside metadata.local.kv_path's '/x'"
         ),
         (
             "metadata:\n  local:\n    kv_path: /x/y\n    mx_path: /x",
@@ -129,18 +132,18 @@ struct ErrorTests {
         ),
         (
             "s3:\n  users:\n    - {access_key: abc, secret_key: 12345678, canonical_id: a, display_name: b}\n    - {access_key: abd, secret_key: 12345678, canonical_id: a, display_name: c}",
-            "t.yaml:4: s3.users[1].canonical_id: is the id of 'b' too"
+            "t.yaml:4: s3.users[1].canonical_id: is also the id of 'b'"
         ),
         (
             "s3:\n  users:\n    - {access_key: abc, canonical_id: a, display_name: b}",
             "t.yaml:3: s3.users[0].secret_key: is missing"
         ),
         // Broken YAML.
-        ("s3:\n  address: 'a\n", "t.yaml:3: broken YAML"),
-        ("s3:\n\taddress: a", "t.yaml:2: broken YAML"),
-        ("a: b: c", "t.yaml:1: broken YAML"),
-        ("s3: *nowhere", "t.yaml:1: broken YAML"),
-        ("s3: {}\n---\ns3: {}", "t.yaml:2: broken YAML"),
+        ("s3:\n  address: 'a\n", "t.yaml:3: invalid YAML"),
+        ("s3:\n\taddress: a", "t.yaml:2: invalid YAML"),
+        ("a: b: c", "t.yaml:1: invalid YAML"),
+        ("s3: *nowhere", "t.yaml:1: invalid YAML"),
+        ("s3: {}\n---\ns3: {}", "t.yaml:2: invalid YAML"),
         ("data_dir: a\ns3: {}\ndata_dir: b", "t.yaml:1: data_dir: is given more than once"),
         ("s3:\n  region: a\n  region: b", "t.yaml:2: region: is given more than once"),
     ]
@@ -168,7 +171,7 @@ struct ErrorTests {
             "t.yaml:7: metadata.replication.nodes[2].id: the id 2 is used twice, also by metadata.replication.nodes[1].id"
         ),
         ("c:7000", "b:7000", "t.yaml:7: metadata.replication.nodes[2].address: the address b:7000 is used twice"),
-        ("c:7000", "c:0", "t.yaml:7: metadata.replication.nodes[2].address: is 'c:0', which has no port from 1 to 65535"),
+        ("c:7000", "c:0", "t.yaml:7: metadata.replication.nodes[2].address: is 'c:0', which needs a port from 1 to 65535"),
         ("c:7000", ":7000", "t.yaml:7: metadata.replication.nodes[2].address: is ':7000', which has no host"),
         (", address: 'c:7000'", "", "t.yaml:7: metadata.replication.nodes[2].address: is missing"),
         (
@@ -279,11 +282,11 @@ struct ErrorTests {
         try Data("a-token-of-sixteen".utf8).write(to: URL(fileURLWithPath: path))
         #expect(
             errors("admin:\n  token: a-token-of-sixteen\n  token_file: \(path)") == [
-                "t.yaml:3: admin.token_file: is given beside admin.token; one of the two is the token"
+                "t.yaml:3: admin.token_file: is set together with admin.token; set the token in only one of them"
             ])
         #expect(
             errors("admin:\n  token_file: \(path)", environment: ["RUSTFS_ADMIN_TOKEN": "a-token-of-sixteen"]) == [
-                "t.yaml:2: admin.token_file: is given beside the environment variable RUSTFS_ADMIN_TOKEN; one of the two is the token"
+                "t.yaml:2: admin.token_file: is set together with the environment variable RUSTFS_ADMIN_TOKEN; set the token in only one of them"
             ])
     }
 
@@ -301,14 +304,14 @@ struct ErrorTests {
         let variables = ["RUSTFS_SECRET_KEY_FILE": path]
         let s3 = try ServerConfiguration.parse(yaml: user + "}", file: "t.yaml", environment: variables).configuration.s3
         #expect([s3.root.secretKey, s3.users[0].secretKey] == ["a-key-in-a-file", "a-key-in-a-file"])
-        let twice = "one of the two is the secret key"
+        let twice = "set the secret key in only one of them"
         #expect(
             errors(user + ", secret_key: 12345678}") == [
-                "t.yaml:3: s3.users[0].secret_key_file: is given beside s3.users[0].secret_key; \(twice)"
+                "t.yaml:3: s3.users[0].secret_key_file: is set together with s3.users[0].secret_key; \(twice)"
             ])
         #expect(
             errors("s3:\n  secret_key_file: \(path)", environment: ["RUSTFS_SECRET_KEY": "12345678"]) == [
-                "t.yaml:2: s3.secret_key_file: is given beside the environment variable RUSTFS_SECRET_KEY; \(twice)"
+                "t.yaml:2: s3.secret_key_file: is set together with the environment variable RUSTFS_SECRET_KEY; \(twice)"
             ])
     }
 
@@ -317,7 +320,7 @@ struct ErrorTests {
         let errors = errors(
             "metadata: {engine_type: replicated, replication: {node_id: 1, nodes: [{id: 1, address: 'a:1'}, {id: 2, address: 'b:1'}, {id: 3, address: 'c:1'}]}}",
             environment: ["RUSTFS_CLUSTER_SECRTE": "a-secret-of-the-cluster"])
-        #expect(errors.count == 2 && errors.first?.contains("nothing tells nodes from strangers") == true)
+        #expect(errors.count == 2 && errors.first?.contains("peers are not authenticated") == true)
         #expect(
             errors.last
                 == "environment variable RUSTFS_CLUSTER_SECRTE: warning: unknown variable; did you mean RUSTFS_CLUSTER_SECRET?")
@@ -332,7 +335,7 @@ struct ErrorTests {
             ("s3: {secret_key_file: /nowhere}\nadmin: {address: ':9100', token_file: /nowhere}", []),
         ])
     func warningsBesideErrors(yaml: String, expected: [String]) {
-        do throws(ConfigurationError) {
+        do throws(InvalidConfiguration) {
             _ = try ServerConfiguration.parse(yaml: yaml, file: "t.yaml")
             Issue.record("accepted")
         } catch {
@@ -356,11 +359,11 @@ struct ErrorTests {
         let readable = RepositoryFiles.path("Package.swift")
         #expect(
             errors("tls:\n  certificate_file: \(readable)") == [
-                "t.yaml:2: tls.certificate_file: needs tls.private_key_file beside it"
+                "t.yaml:2: tls.certificate_file: requires tls.private_key_file"
             ])
         #expect(
             errors("tls:\n  private_key_file: \(readable)") == [
-                "t.yaml:2: tls.private_key_file: needs tls.certificate_file beside it"
+                "t.yaml:2: tls.private_key_file: requires tls.certificate_file"
             ])
         let missing = errors("tls:\n  certificate_file: \(readable)\n  private_key_file: /nowhere/key.pem")
         #expect(missing == ["t.yaml:3: tls.private_key_file: '/nowhere/key.pem' cannot be read: No such file or directory"])
@@ -372,7 +375,7 @@ struct ErrorTests {
     @Test("What a program finds besides is told among the rest, at the key's line, and not of a value that was refused")
     func findingsOfPrograms() {
         let yaml = "tls:\n  certificate_file: /nowhere\n  private_key_file: /dev/null\ns4: x\n"
-        do throws(ConfigurationError) {
+        do throws(InvalidConfiguration) {
             _ = try ServerConfiguration.parse(yaml: yaml, file: "t.yaml") { configuration, report in
                 #expect(configuration.tls?.privateKeyFile == "/dev/null")
                 for key in ["tls.private_key_file", "tls.certificate_file"] { report(.error, key, "is no file of its kind") }
@@ -392,7 +395,7 @@ struct ErrorTests {
 @Suite("A file that cannot be read is refused by its name")
 struct UnreadableFileTests {
     private func error(loading file: String) -> String {
-        do throws(ConfigurationError) {
+        do throws(InvalidConfiguration) {
             _ = try ServerConfiguration.load(file: file)
             return ""
         } catch {
@@ -427,7 +430,7 @@ struct UnreadableFileTests {
     @Test("A zero byte, which YAML forbids")
     func zeroByte() throws {
         try withFile(Array("data_dir: a\0b\n".utf8)) { path in
-            #expect(error(loading: path).hasPrefix("\(path):1: broken YAML"))
+            #expect(error(loading: path).hasPrefix("\(path):1: invalid YAML"))
         }
     }
 

@@ -1,5 +1,5 @@
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 @Suite("A configuration that is weaker than docs/operations/harden.md advises brings a warning")

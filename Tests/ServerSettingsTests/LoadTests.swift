@@ -1,6 +1,6 @@
 import Addresses
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 @Suite("A configuration is loaded")
@@ -42,7 +42,7 @@ struct LoadTests {
     func defaultOfGRPCTaken(section: String) throws {
         let loaded = try parse("\(section): {address: '127.0.0.1:9200'}")
         #expect(loaded.configuration.grpc.address == nil)
-        #expect(loaded.remarks.contains { $0.severity == .warning && $0.message.contains("no gRPC endpoint") })
+        #expect(loaded.remarks.contains { $0.severity == .warning && $0.message.contains("gRPC is disabled") })
     }
 
     @Test("gRPC is switched off, and on again, by the file, the environment and an option")
@@ -248,7 +248,7 @@ struct LoadTests {
     @Test("A node that joins needs a member to answer, however many others there are")
     func joining() throws {
         let text = "metadata:\n  replication:\n    node_id: 4\n    join: true\n    nodes:\n      - {id: 4, address: 'd:7000'}\n"
-        #expect(throws: ConfigurationError.self) { try parse(text) }
+        #expect(throws: InvalidConfiguration.self) { try parse(text) }
         let loaded = try parse(text + "      - {id: 1, address: 'a:7000'}\n")
         #expect(loaded.configuration.metadata.replication?.joins == true)
         #expect(loaded.remarks.allSatisfy { $0.hardening != nil })
@@ -276,8 +276,8 @@ struct LoadTests {
     @Test(
         "What deserves a warning starts all the same",
         arguments: [
-            (2, "an even number survives no more failures than 1"), (4, "an even number survives no more failures than 3"),
-            (1, "clusters are built for 3 to 5"), (7, "clusters are built for 3 to 5"),
+            (2, "an even number tolerates no more failures than 1"), (4, "an even number tolerates no more failures than 3"),
+            (1, "clusters are designed for 3 to 5"), (7, "clusters are designed for 3 to 5"),
         ])
     func nodeCounts(count: Int, message: String) throws {
         let nodes = (1...count).map { "      - {id: \($0), address: 'host\($0):7000'}\n" }.joined()

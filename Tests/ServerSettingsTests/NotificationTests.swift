@@ -32,7 +32,7 @@ struct NotificationTests {
             ("{name: a, url: 'https://a.example', ca_file: /no/such}", "ca_file: '/no/such' cannot be read"),
         ])
     func wrong(webhook: String, problem: String) {
-        let error = #expect(throws: ConfigurationError.self) { try load("    - \(webhook)") }
+        let error = #expect(throws: InvalidConfiguration.self) { try load("    - \(webhook)") }
         let errors = error?.diagnostics.filter { $0.severity == .error }.map(\.description) ?? []
         #expect(errors.count == 1 && errors[0].hasPrefix("t.yaml:3: notifications.webhooks[0].\(problem)"), "\(errors)")
     }

@@ -49,7 +49,7 @@ struct OpenIDTests {
 
     @Test("One wrong thing is one error, with its line", arguments: wrong)
     func wrongKeys(provider: String, expected: String) {
-        let error = #expect(throws: ConfigurationError.self) { try load("    - \(provider)") }
+        let error = #expect(throws: InvalidConfiguration.self) { try load("    - \(provider)") }
         let errors = error?.diagnostics.filter { $0.severity == .error }.map(\.description) ?? []
         #expect(errors.count == 1 && errors[0].hasPrefix("t.yaml:3: openid.providers[0].\(expected)"), "\(errors)")
     }
@@ -57,7 +57,7 @@ struct OpenIDTests {
     @Test("No issuer stands there twice")
     func twice() {
         let provider = "    - {issuer: 'https://a.example', client_ids: [s3]}\n"
-        let error = #expect(throws: ConfigurationError.self) { try load(provider + provider) }
+        let error = #expect(throws: InvalidConfiguration.self) { try load(provider + provider) }
         #expect(error?.diagnostics.first?.message.contains("is used twice") == true)
     }
 }

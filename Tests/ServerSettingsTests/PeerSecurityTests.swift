@@ -1,5 +1,5 @@
-import ServerSettings
 import Foundation
+import ServerSettings
 import Testing
 
 @Suite("Nodes of a cluster know each other by a secret, or by certificates")
@@ -61,9 +61,9 @@ struct PeerSecurityTests {
     @Test(
         "A file without a usable secret is refused, and nothing of it is repeated",
         arguments: [
-            ("", "holds 0 secrets"), ("short", "line 1 has 5 characters; it must have 16 to 256"),
+            ("", "contains 0 secrets"), ("short", "line 1 has 5 characters; it must have 16 to 256"),
             ("\(secret)\nwith blanks within it", "line 2 must be visible ASCII characters"),
-            (String(repeating: "\(secret)\n", count: 5), "holds 5 secrets"),
+            (String(repeating: "\(secret)\n", count: 5), "contains 5 secrets"),
             (String(repeating: "x", count: 5000), "is larger than 4096 bytes"),
         ])
     func badFiles(text: String, expected: String) throws {
@@ -118,12 +118,12 @@ struct PeerSecurityTests {
         let certificates = "tls: {certificate_file: /dev/null, private_key_file: /dev/null, ca_file: /dev/null}"
         #expect(
             error { _ = try load("secret: \(Self.secret)", certificates) }?.contains(
-                "by one of the two") == true)
+                "only one of the two to authenticate peers") == true)
         try withFile(Self.secret) { path in
             let error = error {
                 _ = try load("secret: \(Self.secret)", "secret_file: \(path)")
             }
-            #expect(error?.contains("one of the two is the secret") == true)
+            #expect(error?.contains("set the secret in only one of them") == true)
         }
     }
 }

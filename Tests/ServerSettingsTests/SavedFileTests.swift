@@ -6,7 +6,8 @@ import Testing
 struct SavedFileTests {
     private static let secret = "a-secret-of-these-tests"
 
-    private func load(_ yaml: String, _ environment: [String: String] = [:]) throws(ConfigurationError) -> ServerConfiguration {
+    private func load(_ yaml: String, _ environment: [String: String] = [:]) throws(InvalidConfiguration) -> ServerConfiguration
+    {
         try ServerConfiguration.parse(yaml: yaml, file: "t.yaml", environment: environment).configuration
     }
 
@@ -92,7 +93,7 @@ struct SavedFileTests {
     @Test("Aliases are bounded, also in keys and in depth", arguments: ["", "? *a11\n: x\n"])
     func aliases(end: String) {
         let wide = (1...11).map { "a\($0): &a\($0) [\(String(repeating: "*a\($0 - 1), ", count: 9))]\n" }.joined()
-        #expect(remarks("a0: &a0 ''\n" + wide + end) == ["t.yaml:7: the aliases up to here stand for more than 4 MiB"])
+        #expect(remarks("a0: &a0 ''\n" + wide + end) == ["t.yaml:7: the aliases up to this line expand to more than 4 MiB"])
         let deep = (1...500).map { "a\($0): &a\($0) [*a\($0 - 1)]\n" }.joined()
         #expect(remarks("a0: &a0 ''\n" + deep + end) == ["t.yaml:64: lists and maps are nested more than 64 levels deep"])
     }
@@ -103,13 +104,13 @@ struct SavedFileTests {
     func placeholders(text: String) throws {
         let user = "bootstrap: {users: [{name: a, access_key: abc, secret_key: '\(text)'}]}"
         for yaml in ["s3: {secret_key: '\(text)'}", "admin: {token: '\(text)'}", user] {
-            let error = #expect(throws: ConfigurationError.self) { try load(yaml) }?.description ?? ""
-            #expect(error.contains("variables are not replaced") && !error.contains(text))
+            let error = #expect(throws: InvalidConfiguration.self) { try load(yaml) }?.description ?? ""
+            #expect(error.contains("variables are not expanded") && !error.contains(text))
         }
         #expect(remarks("s3: {secret_key: '\(text)'}").first?.hasSuffix("set RUSTFS_SECRET_KEY in the environment") == true)
-        #expect(throws: ConfigurationError.self) { try load("", ["RUSTFS_SECRET_KEY": text]) }
+        #expect(throws: InvalidConfiguration.self) { try load("", ["RUSTFS_SECRET_KEY": text]) }
         try withFile(text.utf8) { path in
-            #expect(throws: ConfigurationError.self) { try load("", ["RUSTFS_SECRET_KEY_FILE": path]) }
+            #expect(throws: InvalidConfiguration.self) { try load("", ["RUSTFS_SECRET_KEY_FILE": path]) }
         }
     }
 
@@ -119,7 +120,7 @@ struct SavedFileTests {
             let environment = ["RUSTFS_MASTER_KEY_FILE": path]
             let secrets = try load("", environment).encryption.secrets
             #expect(secrets == ["${THE_MASTER_KEY}"])
-            #expect(remarks("", environment).first?.contains("seems to have a placeholder") == true)
+            #expect(remarks("", environment).first?.contains("seems to contain a placeholder") == true)
         }
         for yaml in ["data_dir: ${HOME}/data", "s3: {secret_key: $UPERSECRET}", "s3: {secret_key: !ENV SECRET_KEY}"] {
             #expect(remarks(yaml).map { $0.hasPrefix("t.yaml:1: warning: ") } == [true])
@@ -131,19 +132,20 @@ struct SavedFileTests {
     @Test(
         "A message names the cause",
         arguments: [
-            ("s3: {address: 'http://127.0.0.1:9000'}", "write host:port, without http://"),
+            ("s3: {address: 'http://127.0.0.1:9000'}", "use host:port, without http://"),
             ("s3: {address: 'localhost:9000/'}", "without a path"),
-            ("s3:\n\taddress: a", "t.yaml:2: broken YAML: the line is indented with a tab; use spaces (column 1)"),
+            ("s3:\n\taddress: a", "t.yaml:2: invalid YAML: the line is indented with a tab; use spaces (column 1)"),
             (
                 "s3:\n    region: a\n  address: b",
-                "t.yaml:3: broken YAML: this does not fit into the section that begins in line 1"
+                "t.yaml:3: invalid YAML: this does not fit into the section that begins on line 1"
             ),
-            ("s3:\n  region: 'a\n", "the quote that opens in line 2 is not closed"),
+            ("s3:\n  region: 'a\n", "the quote that opens on line 2 is not closed"),
             ("s3:\n  secret_key: @password", "needs quotes (column 15)"), ("s3:\n  secret_key: !password", "needs quotes"),
             (#"data_dir: "C:\data""#, "use single quotes"), ("s3: {<<: text}", "<<: must be a map to merge"),
             (#"log: {level: "a\rb\u202E"}"#, #"is 'a\rb\u202E'"#), (#"data_dir: "a\nb""#, "(a line break)"),
-            ("s3:\n\u{A0}region: a", "it has a no-break space"), ("data_dir:\u{A0}a\ns3: {}", "line 1 has a no-break space"),
-            ("s3: {address: '${HOST}'}", "(variables are not replaced here)"),
+            ("s3:\n\u{A0}region: a", "it contains a no-break space"),
+            ("data_dir:\u{A0}a\ns3: {}", "line 1 contains a no-break space"),
+            ("s3: {address: '${HOST}'}", "(variables are not expanded here)"),
         ])
     func causes(yaml: String, expected: String) {
         let remarks = remarks(yaml)

@@ -6,7 +6,7 @@ import Testing
 @Suite("A log message is one line")
 struct LogTests {
     /// What handlers wrote into a file.
-    private func lines(format: LogFormat, milliseconds: Int64 = 0, _ body: (Logger) -> Void) throws -> [String] {
+    private func lines(format: LogLineFormat, milliseconds: Int64 = 0, _ body: (Logger) -> Void) throws -> [String] {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("log-\(UUID().uuidString)").path
         let descriptor = unsafe open(path, O_RDWR | O_CREAT | O_EXCL | O_APPEND, 0o600)
         try #require(descriptor >= 0)
@@ -14,7 +14,7 @@ struct LogTests {
             close(descriptor)
             unsafe unlink(path)
         }
-        let writer = LogWriter(descriptor: descriptor)
+        let writer = LineWriter(descriptor: descriptor)
         let logger = Logger(label: "test") { label in
             LineLogHandler(label: label, level: .info, format: format, writer: writer, now: { milliseconds })
         }
@@ -94,7 +94,7 @@ struct LogTests {
     @Test("A reader that is gone does not stop the server")
     func brokenDescriptor() {
         let logger = Logger(label: "test") { label in
-            LineLogHandler(label: label, level: .info, format: .json, writer: LogWriter(descriptor: -1))
+            LineLogHandler(label: label, level: .info, format: .json, writer: LineWriter(descriptor: -1))
         }
         logger.info("nobody reads this")
     }

@@ -61,7 +61,7 @@ struct SavedTextTests {
             ("{\"a\": \"b\" \"c\": 1}", "line 1, column 11: a comma or a colon is missing before it"),
             ("{\"a\": \"b\n}", "line 1, column 9: a closing quote is missing"),
             (#"{"a": "C:\dir"}"#, "line 1, column 12: a backslash must be written twice"),
-            ("{\"a\": 1", "line 1, column 8: the text ends too early"), ("{a: 1}", "line 1, column 2"),
+            ("{\"a\": 1", "line 1, column 8: the text ends unexpectedly"), ("{a: 1}", "line 1, column 2"),
         ])
     func json(text: String, expected: String) {
         let error = #expect(throws: MalformedJSON.self) { try JSONReader.read(Array(text.utf8)) }

@@ -1,130 +1,94 @@
 import Testing
 
-/// The drawing in ARCHITECTURE.md as a table: arrows point down only.
+/// The map in ARCHITECTURE.md as rules. The build checks the imports against Package.swift; these tests check what it cannot.
 @Suite("Modules know only what lies below them")
 struct ModuleTests {
-    /// The modules of ours that a module may import.
-    static let allowed: [String: Set<String>] = [
-        "AccessPolicy": ["TextFormats"],
-        "Addresses": [],
-        "CChecksum": [],
-        "CConsolePages": [],
-        "CJemalloc": [],
-        "CRocksDB": [],
-        "CRocksDBLogger": [],
-        "Checksum": ["CChecksum"],
-        "ConnectionFailures": [],
-        "FileSystem": [],
-        // A lock is no thread: `PolicyCache` has one.
-        "IAM": ["AccessPolicy", "Synchronization"],
-        "NameLookup": [],
-        "OpenID": ["Addresses", "TextFormats", "WebRequests"],
+    /// From the bottom up. Only the simulator's program imports `Testing`.
+    static let layers = ["Base", "Storage", "Consensus", "Engine", "Access", "Interfaces", "Testing", "Programs"]
+
+    /// The modules that decide and do not act, with all that each may import besides the others.
+    static let cores: [String: Set<String>] = [
+        "AccessPolicy": [],
+        // `PolicyCache` has a lock.
+        "IAM": ["Synchronization"],
+        // Hashes, `ByteBuffer`, `memcmp`, and a lock around a cache.
+        "MetadataState": ["BodyIdentity", "Checksum", "Crypto", "Glibc", "KeyValueStore", "NIOCore", "Synchronization"],
         "Raft": [],
-        "SavedFiles": ["TextFormats"],
-        "StoredBodies": ["Checksum"],
-        "Telemetry": [],
+        "ReplicaCore": ["BodyIdentity", "Checksum", "KeyValueStore"],
         "TextFormats": [],
-        "WebRequests": ["Addresses", "ConnectionFailures", "NameLookup", "SavedFiles"],
-        "ServerSettings": ["Addresses", "SavedFiles", "TextFormats"],
-        "GRPCServer": ["HTTPServer"],
-        "HTTPServer": ["Addresses", "SavedFiles"],
-        "KeyValueStore": ["CRocksDB", "CRocksDBLogger"],
-        "ObjectDataStore": ["Checksum", "FileSystem", "StoredBodies"],
-        "Metadata": ["Checksum", "FileSystem", "KeyValueStore", "ObjectDataStore", "StoredBodies"],
-        "S3API": [
-            "AccessPolicy", "Addresses", "Checksum", "HTTPServer", "IAM", "Metadata", "StoredBodies", "Telemetry",
-            "TextFormats",
-        ],
-        "MetadataAPI": ["GRPCServer", "HTTPServer", "Metadata", "S3API"],
-        "Migration": ["Addresses", "Metadata", "S3API", "StoredBodies", "WebRequests"],
-        "Notifications": ["Addresses", "Metadata", "S3API", "WebRequests"],
-        "AdminDocuments": [],
-        // Of Metadata only the digest, which replication compares.
-        "AdminAPI": ["Addresses", "AdminDocuments", "HTTPServer", "IAM", "Metadata", "Raft", "ReplicaCore", "Telemetry"],
-        "WebConsole": [
-            "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "CConsolePages", "HTTPServer", "IAM", "Metadata",
-            "OpenID", "S3API", "Telemetry", "TextFormats",
-        ],
-        "rustfs-admin": [
-            "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "WebRequests", "SavedFiles",
-            "TextFormats",
-        ],
-        "RaftStorage": ["Checksum", "FileSystem", "Raft"],
-        "PeerTransport": ["Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry"],
-        "Backup": ["Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore", "StoredBodies"],
-        "ReplicaCore": ["Checksum", "KeyValueStore", "Metadata", "Raft", "StoredBodies"],
-        "BodyReplication": [
-            "KeyValueStore", "Metadata", "ObjectDataStore", "PeerTransport", "Raft", "ReplicaCore", "StoredBodies",
-        ],
-        "Replication": [
-            "Backup", "BodyReplication", "Checksum", "FileSystem", "KeyValueStore", "Metadata", "ObjectDataStore",
-            "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "StoredBodies",
-        ],
-        "RustFSMetadata": [
-            "Addresses", "Backup", "BodyReplication", "Checksum", "FileSystem", "KeyValueStore", "Metadata", "PeerTransport",
-            "Raft", "ReplicaCore", "Replication", "TextFormats",
-        ],
-        "FileSystemTestKit": ["FileSystem"],
-        "SimulationKit": [
-            "BodyReplication", "Checksum", "FileSystem", "FileSystemTestKit", "KeyValueStore", "Metadata", "Raft",
-            "RaftStorage", "ReplicaCore", "StoredBodies",
-        ],
-        "rustfs-simulate": ["SimulationKit"],
-        "rustfs-metadata": [
-            "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Backup", "BodyReplication", "CJemalloc",
-            "SavedFiles", "ServerSettings",
-            "FileSystem", "GRPCServer", "HTTPServer", "IAM", "KeyValueStore", "Metadata", "MetadataAPI", "Notifications",
-            "Migration", "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API",
-            "Telemetry",
-            "WebConsole",
-        ],
     ]
 
-    /// The module that an import line names.
-    private func imported(_ line: Substring) -> String? {
-        let words = line.split(separator: " ").map(String.init)
-        guard let position = words.firstIndex(of: "import"), position <= 2, !line.isComment else { return nil }
-        return words.last.map { String($0.split(separator: ".")[0]) }
+    private func imports(of module: String) throws -> Set<String> {
+        var found: Set<String> = []
+        for file in Repository.sources(of: module) {
+            for line in try Repository.lines(file) where !line.isComment {
+                let words = line.split(separator: " ")
+                guard let position = words.firstIndex(of: "import"), position <= 2, let name = words.last else { continue }
+                found.insert(String(name.split(separator: ".")[0]))
+            }
+        }
+        return found
     }
 
-    @Test("The table names every module, and every module has a target and a place in ARCHITECTURE.md")
+    @Test("Every module lies in a layer, and has a target and a place in ARCHITECTURE.md")
     func everyModule() throws {
-        #expect(Repository.modules == Self.allowed.keys.sorted())
         let manifest = try Repository.text("Package.swift")
         let architecture = try Repository.text("ARCHITECTURE.md")
-        for module in Repository.modules {
-            #expect(manifest.contains("name: \"\(module)\""), "\(module)")
+        for (module, layer) in Repository.layers {
+            #expect(Self.layers.contains(layer), "\(module)")
+            #expect(manifest.contains("\"Sources/\(layer)/\(module)\""), "\(module)")
             #expect(architecture.contains("`\(module)`"), "\(module)")
         }
     }
 
-    @Test("No import points up or sideways")
-    func imports() throws {
-        let ours = Set(Repository.modules)
-        for file in Repository.sources {
-            let module = String(file.split(separator: "/")[1])
-            let allowed = Self.allowed[module] ?? []
-            for line in try Repository.lines(file) {
-                guard let name = imported(line), ours.contains(name) else { continue }
-                #expect(allowed.contains(name), "\(file) imports \(name)")
+    @Test("No module imports a higher layer, and only the simulator imports the test kits")
+    func importsPointDown() throws {
+        for (module, layer) in Repository.layers {
+            let reachable = Self.layers.prefix { $0 != layer } + [layer]
+            for name in try imports(of: module) {
+                guard let other = Repository.layers[name] else { continue }
+                #expect(reachable.contains(other), "\(module) imports \(name)")
+                #expect(other != "Testing" || layer == other || module == "rustfs-simulate", "\(module) imports \(name)")
             }
         }
     }
 
-    /// The build cannot refuse it: a target may import what comes with the toolchain, and whatever its dependencies depend on.
-    @Test(
-        "The cores have no files, sockets, clocks, threads or chance",
-        arguments: ["AccessPolicy", "IAM", "Raft", "ReplicaCore", "TextFormats"])
-    func cores(module: String) throws {
+    @Test("Authorization knows no HTTP, and gRPC does not go through S3")
+    func siblings() throws {
+        #expect(try imports(of: "Authorization").contains("AccessPolicy"))
+        #expect(try !imports(of: "Authorization").contains { $0.contains("HTTP") })
+        #expect(try imports(of: "GRPCAPI").isDisjoint(with: ["S3API", "NIOHTTP1"]))
+    }
+
+    /// The build keeps the engines, files and sockets of this package away from them. It cannot refuse what comes with the toolchain.
+    @Test("The cores have no files, sockets, clocks, threads or chance", arguments: cores.keys.sorted())
+    func purity(module: String) throws {
+        #expect(try imports(of: module).subtracting(Self.cores.keys).isSubset(of: Self.cores[module] ?? []))
         let acting =
-            /\b(await|Task|ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|RocksDB\w*|GroupWriter)\b|\.(random|randomElement|shuffled)\(/
-        let allowed = Self.allowed[module] ?? []
-        for file in Repository.sources where file.hasPrefix("Sources/\(module)/") {
+            /\b(await|Task|ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|RocksDBStore)\b|\.(random|randomElement|shuffled)\(/
+        for file in Repository.sources(of: module) {
             for line in try Repository.lines(file) where !line.isComment {
-                if let name = imported(line) { #expect(allowed.contains(name), "\(file) imports \(name)") }
                 #expect(!line.contains(acting), "\(file): \(line)")
             }
         }
+    }
+
+    @Test("No other module has a type with the name of a public one")
+    func publicNames() throws {
+        func types(in files: [String], _ access: Set<Substring>) throws -> Set<Substring> {
+            let kinds: Set<Substring> = ["actor", "class", "enum", "protocol", "struct", "typealias"]
+            let lines = try files.flatMap(Repository.lines).filter { $0.first?.isLetter == true }
+            return Set(
+                lines.compactMap { line in
+                    let words = line.split { !$0.isLetter && !$0.isNumber }
+                    guard let kind = words.firstIndex(where: kinds.contains), access.isSubset(of: words) else { return nil }
+                    return words.dropFirst(kind + 1).first
+                })
+        }
+        let library = Repository.sources(of: "RustFSMetadata")
+        let offered = try types(in: library, ["public"])
+        #expect(offered.contains("MetadataEngine"))
+        #expect(try types(in: Repository.sources.filter { !library.contains($0) }, []).intersection(offered) == [])
     }
 
     @Test("Every package is held to one minor series, the same in both manifests")
@@ -142,19 +106,12 @@ struct ModuleTests {
         for (package, versions) in series { #expect(versions.count == 1, "\(package)") }
     }
 
-    @Test("The table itself has no circle")
-    func noCircle() {
-        var rest = Self.allowed
-        while let leaf = rest.first(where: { $0.value.isDisjoint(with: rest.keys) }) { rest[leaf.key] = nil }
-        #expect(rest.isEmpty)
-    }
-
     @Test("Every module of Swift has tests beside it, in a folder of its name")
     func tests() {
-        // The test kit has its tests in FileSystemTests, which hold it to what POSIX does; StoredBodies in ObjectDataStoreTests, where
+        // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
         // the ids are names of files.
         let untested: Set = [
-            "CChecksum", "CConsolePages", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileSystemTestKit", "StoredBodies",
+            "CChecksum", "CConsolePages", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileAccessTestKit", "BodyIdentity",
             "rustfs-admin",
             "rustfs-metadata", "rustfs-simulate",
         ]

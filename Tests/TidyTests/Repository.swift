@@ -39,8 +39,14 @@ enum Repository {
         files(in: ["Sources", "Tests", "Benchmarks", "Examples", "Fuzz"], extensions: ["swift"]) + ["Package.swift"]
     static let markdown = files(in: ["."], extensions: ["md"])
 
-    /// The modules: folders of `Sources`.
-    static let modules = Set(
-        files(in: ["Sources"], extensions: ["swift", "c", "h", "modulemap"]).map { String($0.split(separator: "/")[1]) }
-    ).sorted()
+    /// The layer of each module. A module's folder is `Sources/LAYER/MODULE`.
+    static let layers = Dictionary(
+        files(in: ["Sources"], extensions: ["swift", "c", "h", "modulemap"]).map { path in
+            let parts = path.split(separator: "/")
+            return (String(parts[2]), String(parts[1]))
+        }
+    ) { first, _ in first }
+    static let modules = layers.keys.sorted()
+
+    static func sources(of module: String) -> [String] { sources.filter { $0.split(separator: "/")[2] == module } }
 }

@@ -5,7 +5,7 @@ import Testing
 struct SourceTests {
     /// Files above 800 lines, with why they are one file.
     static let longFiles = [
-        "Sources/MetadataAPI/Generated/metadata.pb.swift": "`script/protos` makes it of one file."
+        "Sources/Interfaces/GRPCAPI/Generated/metadata.pb.swift": "`script/protos` makes it of one file."
     ]
 
     /// Files that may use what `crashes` names, with how often and why.
@@ -56,6 +56,15 @@ struct SourceTests {
         var above = index - 1
         while above >= 0, lines[above].trimmed.hasPrefix("@") { above -= 1 }
         return above >= 0 && lines[above].isComment
+    }
+
+    @Test("The refusals that are replicated state keep their wording")
+    func storedRefusals() throws {
+        let files = Repository.sources(of: "MetadataState") + Repository.sources(of: "ReplicaCore")
+        let literals = Set(try files.flatMap(Repository.lines).flatMap { $0.split(separator: "\"") })
+        let pinned = try Repository.lines("docs/formats/refusal-details.txt").filter { !$0.isEmpty && !$0.hasPrefix("#") }
+        #expect(pinned.count > 20)
+        #expect(pinned.filter { !literals.contains($0) } == [])
     }
 
     @Test("Nothing unfinished is merged")

@@ -1,7 +1,7 @@
 import Addresses
+import ConnectionFailures
 import NIOCore
 import NIOHTTP1
-import ConnectionFailures
 import Testing
 import WebRequests
 

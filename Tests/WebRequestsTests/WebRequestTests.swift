@@ -137,7 +137,7 @@ struct WebRequestTests {
                 return request
             }
             let slow = await #expect(throws: WebFailure.self) { try await request("slow.invalid", seconds: 1).send() }
-            #expect(slow?.description == "the name slow.invalid cannot be resolved: no answer in time")
+            #expect(slow?.description == "the name slow.invalid cannot be resolved: the lookup timed out")
             let status = try await request("Quick.invalid", seconds: 60).send().status
             #expect(status == 200 && server.seen.requests[0].head.contains("Host: Quick.invalid:\(port)\r\n"))
         }

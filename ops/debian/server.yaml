@@ -1,10 +1,10 @@
-# All keys: /usr/share/doc/rustfs-metadata/docs/configuration.md. Examples: /usr/share/doc/rustfs-metadata/ops/examples.
+# All settings: /usr/share/doc/rustfs-metadata/docs/configuration.md. Examples: /usr/share/doc/rustfs-metadata/ops/examples.
 # The keys of the root account are in /etc/rustfs-metadata/credentials.
 # After a change: systemctl restart rustfs-metadata
 data_dir: /var/lib/rustfs-metadata
 
 s3:
-  # "0.0.0.0:9000" lets other machines in. Set tls then.
+  # Use "0.0.0.0:9000" to accept connections from other machines, and configure tls if you do.
   address: "127.0.0.1:9000"
 
 # tls:

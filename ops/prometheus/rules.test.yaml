@@ -23,7 +23,7 @@ tests:
             exp_annotations:
               summary: The cluster has no leader
               description: >-
-                No node that answers knows a leader. Writes and linearizable reads fail until a majority of the voters is connected again.
+                No responding node knows of a leader. Writes and linearizable reads fail until a majority of the voters reconnects.
                 See docs/operations/lose-the-quorum.md
   - name: a node is down
     interval: 10s
@@ -37,11 +37,11 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: 'a:9100', severity: critical}
             exp_annotations:
-              summary: 'Node a:9100 does not answer'
+              summary: 'Node a:9100 is not responding'
               description: >-
-                One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+                Losing another node may break the quorum. Check that the process is running and that its disk and network work.
                 See docs/operations/lose-a-node.md
-  - name: a node does not serve
+  - name: a node is not ready
     interval: 30s
     input_series:
       - {series: 'rustfs_metadata_ready{job="rustfs-metadata", instance="a"}', values: '1 0 0 0 0 0 0'}
@@ -52,10 +52,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a does not serve
+              summary: Node a is not ready
               description: >-
-                It answers and is no part of the cluster that works. GET /metadata/status says why.
-                See docs/operations/cluster.md#what-a-node-tells
+                The node responds but is not serving requests. GET /metadata/status shows the reason.
+                See docs/operations/cluster.md#health-checks-and-status
   - name: a problem that two nodes report is one alert, and one that has its own alert is none
     interval: 10s
     input_series:
@@ -86,10 +86,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: critical}
             exp_annotations:
-              summary: Node a refuses all users
+              summary: Node a rejects all users
               description: >-
-                It lacks the master key that seals their secret keys. The keys of the configuration still work.
-                See docs/operations/users.md#users-are-refused
+                It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
+                See docs/operations/users.md#users-are-rejected
   - name: a node is far behind for a minute
     interval: 10s
     input_series:
@@ -104,8 +104,8 @@ tests:
             exp_annotations:
               summary: Node 2 is 1001 entries behind
               description: >-
-                It counts for no quorum of new writes until it has caught up.
-                See docs/operations/admin.md#look
+                The node does not count towards the quorum for new writes until it catches up.
+                See docs/operations/admin.md#check-the-status
   - name: writes are slow on the whole, whichever node was asked
     interval: 10s
     input_series:
@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: 'Writes take 235ms (p99)'
               description: >-
-                Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+                Check the log's write latency (rustfs_metadata_log_write_duration_seconds), follower lag and the load.
                 See docs/operations/tune.md
   - name: the log's disk is slow on one node
     interval: 10s
@@ -137,9 +137,9 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: "The log's disk on a takes 235ms for a write (p99)"
+              summary: "The log disk on a takes 235ms per write (p99)"
               description: >-
-                Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+                Every write waits for the disks of a majority. A leader whose disk stalls steps down.
                 See docs/operations/tune.md
   - name: leaders come and go
     interval: 1m
@@ -154,7 +154,7 @@ tests:
             exp_annotations:
               summary: Node a has seen 7 leaders in ten minutes
               description: >-
-                Elections come from lost connections, pauses of processes and slow disks.
+                Elections are caused by lost connections, process pauses and slow disks.
                 See docs/operations/tune.md
       - {eval_time: 18m, alertname: MetadataLeaderChanges}
   - name: a node restarts itself
@@ -170,7 +170,7 @@ tests:
             exp_annotations:
               summary: Node a has restarted itself
               description: >-
-                It ran out of disk space or file descriptors, and went on when there were some again. The log says which.
+                It ran out of disk space or file descriptors, and resumed once they were available again. The log shows the cause.
                 See docs/operations/stop-and-restart.md#when-storage-fails
       - {eval_time: 36m, alertname: MetadataSelfRestarts}
   - name: bodies are missing for long
@@ -184,10 +184,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a lacks 3 bodies of objects
+              summary: Node a lacks 3 object bodies
               description: >-
-                Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
-                See docs/operations/cluster.md#when-something-is-broken
+                Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
+                See docs/operations/cluster.md#troubleshooting
   - name: orphaned bodies are held back
     interval: 1m
     input_series:
@@ -199,9 +199,9 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a holds back 40 orphaned bodies
+              summary: Node a is holding back 40 orphaned bodies
               description: >-
-                Its metadata may not be the one that they were written with. They are kept until an operator decides.
+                The node's metadata may not belong with these bodies. They are kept until an operator decides what to do.
                 See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
   - name: many S3 requests have wrong keys, whichever way they are wrong
     interval: 1m
@@ -217,10 +217,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a has refused 120 requests in ten minutes for their keys
+              summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
-                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#is-somebody-trying-to-get-in
+                Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#failed-authentication
   - name: wrong keys by gRPC count alone, and together with those by S3
     interval: 1m
     input_series:
@@ -234,16 +234,16 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
-              summary: Node a has refused 120 requests in ten minutes for their keys
+              summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
-                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#is-somebody-trying-to-get-in
+                Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#failed-authentication
           - exp_labels: {job: rustfs-metadata, instance: b, severity: warning}
             exp_annotations:
-              summary: Node b has refused 120 requests in ten minutes for their keys
+              summary: Node b has rejected 120 requests with invalid keys in ten minutes
               description: >-
-                Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#is-somebody-trying-to-get-in
+                Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
+                See docs/operations/monitor.md#failed-authentication
   - name: strangers knock at the port of the peers
     interval: 1m
     input_series:
@@ -257,8 +257,8 @@ tests:
             exp_annotations:
               summary: 30 connections to the peer port of a have failed to authenticate in ten minutes
               description: >-
-                Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
-                See docs/operations/monitor.md#is-somebody-trying-to-get-in
+                Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
+                See docs/operations/monitor.md#failed-authentication
   - name: a webhook takes no events
     interval: 5m
     input_series:
@@ -271,20 +271,20 @@ tests:
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, target: hook, severity: warning}
             exp_annotations:
-              summary: The webhook hook has taken no events for 15m 0s
+              summary: The webhook hook has not accepted events for 15m 0s
               description: >-
-                Events wait for it. The log of the leader says why (A target of notifications does not take events).
-                See docs/operations/monitor.md#a-webhook-takes-no-events
+                Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
+                See docs/operations/monitor.md#a-webhook-is-not-accepting-events
       - {eval_time: 90m, alertname: MetadataNotificationsExpiring}
       - eval_time: 110m
         alertname: MetadataNotificationsExpiring
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, target: hook, severity: critical}
             exp_annotations:
-              summary: Events for the webhook hook have used 62.5% of their time
+              summary: Events for the webhook hook have used 62.5% of their retention
               description: >-
-                At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
-                See docs/operations/monitor.md#a-webhook-takes-no-events
+                At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the buckets.
+                See docs/operations/monitor.md#a-webhook-is-not-accepting-events
   - name: a webhook has missed events
     interval: 5m
     input_series:
@@ -298,5 +298,5 @@ tests:
             exp_annotations:
               summary: The webhook hook has missed events
               description: >-
-                They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
-                See docs/operations/monitor.md#a-webhook-takes-no-events
+                The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
+                See docs/operations/monitor.md#a-webhook-is-not-accepting-events

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: The cluster has no leader
           description: >-
-            No node that answers knows a leader. Writes and linearizable reads fail until a majority of the voters is connected again.
+            No responding node knows of a leader. Writes and linearizable reads fail until a majority of the voters reconnects.
             See docs/operations/lose-the-quorum.md
 
       - alert: MetadataNodeDown
@@ -19,9 +19,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer"
+          summary: "Node {{ $labels.instance }} is not responding"
           description: >-
-            One more lost node may cost the quorum. Look whether the process runs, and whether its disk and network do.
+            Losing another node may break the quorum. Check that the process is running and that its disk and network work.
             See docs/operations/lose-a-node.md
 
       - alert: MetadataNodeNotReady
@@ -30,10 +30,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} does not serve"
+          summary: "Node {{ $labels.instance }} is not ready"
           description: >-
-            It answers and is no part of the cluster that works. GET /metadata/status says why.
-            See docs/operations/cluster.md#what-a-node-tells
+            The node responds but is not serving requests. GET /metadata/status shows the reason.
+            See docs/operations/cluster.md#health-checks-and-status
 
       # The problems that are left out have alerts of their own.
       - alert: MetadataNodeUnhealthy
@@ -55,10 +55,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Node {{ $labels.instance }} refuses all users"
+          summary: "Node {{ $labels.instance }} rejects all users"
           description: >-
-            It lacks the master key that seals their secret keys. The keys of the configuration still work.
-            See docs/operations/users.md#users-are-refused
+            It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
+            See docs/operations/users.md#users-are-rejected
 
       - alert: MetadataHighLag
         expr: rustfs_metadata_replication_lag_entries{job="rustfs-metadata"} > 1000
@@ -68,8 +68,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} is {{ $value }} entries behind"
           description: >-
-            It counts for no quorum of new writes until it has caught up.
-            See docs/operations/admin.md#look
+            The node does not count towards the quorum for new writes until it catches up.
+            See docs/operations/admin.md#check-the-status
 
       - alert: MetadataHighWriteLatency
         expr: >-
@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: "Writes take {{ $value | humanizeDuration }} (p99)"
           description: >-
-            Look at the log's writes (rustfs_metadata_log_write_duration_seconds), the lag of the followers and the load.
+            Check the log's write latency (rustfs_metadata_log_write_duration_seconds), follower lag and the load.
             See docs/operations/tune.md
 
       - alert: MetadataSlowLog
@@ -90,9 +90,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The log's disk on {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write (p99)"
+          summary: "The log disk on {{ $labels.instance }} takes {{ $value | humanizeDuration }} per write (p99)"
           description: >-
-            Every write waits for the disks of a majority. A leader whose disk stands still steps down.
+            Every write waits for the disks of a majority. A leader whose disk stalls steps down.
             See docs/operations/tune.md
 
       - alert: MetadataLeaderChanges
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has seen {{ $value | humanize }} leaders in ten minutes"
           description: >-
-            Elections come from lost connections, pauses of processes and slow disks.
+            Elections are caused by lost connections, process pauses and slow disks.
             See docs/operations/tune.md
 
       - alert: MetadataSelfRestarts
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has restarted itself"
           description: >-
-            It ran out of disk space or file descriptors, and went on when there were some again. The log says which.
+            It ran out of disk space or file descriptors, and resumed once they were available again. The log shows the cause.
             See docs/operations/stop-and-restart.md#when-storage-fails
 
       - alert: MetadataBodiesMissing
@@ -121,10 +121,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} lacks {{ $value }} bodies of objects"
+          summary: "Node {{ $labels.instance }} lacks {{ $value }} object bodies"
           description: >-
-            Repair does not get on. They are read from peers meanwhile, and count for no quorum here.
-            See docs/operations/cluster.md#when-something-is-broken
+            Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
+            See docs/operations/cluster.md#troubleshooting
 
       - alert: MetadataBodiesHeld
         expr: rustfs_metadata_bodies_held{job="rustfs-metadata"} > 0
@@ -132,9 +132,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} holds back {{ $value }} orphaned bodies"
+          summary: "Node {{ $labels.instance }} is holding back {{ $value }} orphaned bodies"
           description: >-
-            Its metadata may not be the one that they were written with. They are kept until an operator decides.
+            The node's metadata may not belong with these bodies. They are kept until an operator decides what to do.
             See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
 
       - alert: MetadataNotificationsDelayed
@@ -143,10 +143,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The webhook {{ $labels.target }} has taken no events for {{ $value | humanizeDuration }}"
+          summary: "The webhook {{ $labels.target }} has not accepted events for {{ $value | humanizeDuration }}"
           description: >-
-            Events wait for it. The log of the leader says why (A target of notifications does not take events).
-            See docs/operations/monitor.md#a-webhook-takes-no-events
+            Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
+            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsExpiring
         expr: >-
@@ -156,10 +156,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their time"
+          summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their retention"
           description: >-
-            At 100 % the oldest are removed, and the webhook never hears of them. Make it take events, or remove it from the buckets.
-            See docs/operations/monitor.md#a-webhook-takes-no-events
+            At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the buckets.
+            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsLost
         expr: increase(rustfs_metadata_notifications_gaps_total{job="rustfs-metadata"}[1h]) > 0
@@ -168,8 +168,8 @@ groups:
         annotations:
           summary: "The webhook {{ $labels.target }} has missed events"
           description: >-
-            They were removed before it had taken them. Compare what it keeps with a listing of the buckets.
-            See docs/operations/monitor.md#a-webhook-takes-no-events
+            The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
+            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataWrongKeys
         expr: >-
@@ -179,10 +179,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} has refused {{ $value | humanize }} requests in ten minutes for their keys"
+          summary: "Node {{ $labels.instance }} has rejected {{ $value | humanize }} requests with invalid keys in ten minutes"
           description: >-
-            Somebody guesses, or a client has an old key. The log says which address and access key (S3 or gRPC authentication refused).
-            See docs/operations/monitor.md#is-somebody-trying-to-get-in
+            Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
+            See docs/operations/monitor.md#failed-authentication
 
       - alert: MetadataPeerStrangers
         expr: increase(rustfs_metadata_peer_handshakes_failed_total{job="rustfs-metadata"}[10m]) > 20
@@ -191,5 +191,5 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} connections to the peer port of {{ $labels.instance }} have failed to authenticate in ten minutes"
           description: >-
-            Somebody tries to get in, or a node has another secret. The log has the addresses. Only nodes should reach that port.
-            See docs/operations/monitor.md#is-somebody-trying-to-get-in
+            Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
+            See docs/operations/monitor.md#failed-authentication

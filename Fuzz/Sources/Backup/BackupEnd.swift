@@ -1,1 +1,1 @@
-../../../Sources/Backup/BackupEnd.swift
+../../../Sources/Engine/Backup/BackupEnd.swift

@@ -1,1 +1,1 @@
-../../../Sources/Backup/BackupError.swift
+../../../Sources/Engine/Backup/BackupError.swift

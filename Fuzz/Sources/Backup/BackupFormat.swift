@@ -1,1 +1,1 @@
-../../../Sources/Backup/BackupFormat.swift
+../../../Sources/Engine/Backup/BackupFormat.swift

@@ -1,1 +1,1 @@
-../../../Sources/Backup/BackupHeader.swift
+../../../Sources/Engine/Backup/BackupHeader.swift

@@ -1,1 +1,1 @@
-../../../Sources/Backup/BackupSections.swift
+../../../Sources/Engine/Backup/BackupSections.swift

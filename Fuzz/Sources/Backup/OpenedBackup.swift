@@ -1,1 +1,1 @@
-../../../Sources/Backup/OpenedBackup.swift
+../../../Sources/Engine/Backup/OpenedBackup.swift

@@ -1,1 +1,1 @@
-../../../Sources/GRPCServer/GRPCMessageDecoder.swift
+../../../Sources/Interfaces/GRPCServer/GRPCMessageDecoder.swift

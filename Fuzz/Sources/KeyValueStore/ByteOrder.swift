@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/ByteOrder.swift
+../../../Sources/Storage/KeyValueStore/ByteOrder.swift

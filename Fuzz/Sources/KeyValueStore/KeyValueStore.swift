@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/KeyValueStore.swift
+../../../Sources/Storage/KeyValueStore/KeyValueStore.swift

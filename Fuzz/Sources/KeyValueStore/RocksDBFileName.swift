@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/RocksDBFileName.swift
+../../../Sources/Storage/KeyValueStore/RocksDBFileName.swift

@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/SortedBytesMap+Cursor.swift
+../../../Sources/Storage/KeyValueStore/SortedBytesMap+Cursor.swift

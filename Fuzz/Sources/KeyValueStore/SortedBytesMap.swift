@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/SortedBytesMap.swift
+../../../Sources/Storage/KeyValueStore/SortedBytesMap.swift

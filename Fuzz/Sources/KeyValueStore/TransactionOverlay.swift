@@ -1,1 +1,1 @@
-../../../Sources/KeyValueStore/TransactionOverlay.swift
+../../../Sources/Storage/KeyValueStore/TransactionOverlay.swift

@@ -1,1 +1,1 @@
-../../../Sources/ObjectDataStore/BodyFormat.swift
+../../../Sources/Storage/ObjectDataStore/BodyFormat.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Apply/ApplyReport.swift
+../../../Sources/Consensus/ReplicaCore/Apply/ApplyReport.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Bytes.swift
+../../../Sources/Consensus/ReplicaCore/Bytes.swift

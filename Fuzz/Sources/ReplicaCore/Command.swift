@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Sessions/Command.swift
+../../../Sources/Consensus/ReplicaCore/Sessions/Command.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Outcomes.swift
+../../../Sources/Consensus/ReplicaCore/Outcomes.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/ReplicaEffect.swift
+../../../Sources/Consensus/ReplicaCore/ReplicaEffect.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/ReplicaEvent.swift
+../../../Sources/Consensus/ReplicaCore/ReplicaEvent.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/ReplicaSettings.swift
+../../../Sources/Consensus/ReplicaCore/ReplicaSettings.swift

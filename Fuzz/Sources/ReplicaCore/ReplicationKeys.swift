@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Apply/ReplicationKeys.swift
+../../../Sources/Consensus/ReplicaCore/Apply/ReplicationKeys.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Apply/ReplicationRecords.swift
+../../../Sources/Consensus/ReplicaCore/Apply/ReplicationRecords.swift

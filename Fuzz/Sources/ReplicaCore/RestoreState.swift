@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Restore/RestoreState.swift
+../../../Sources/Consensus/ReplicaCore/Restore/RestoreState.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Restore/RestoreStep.swift
+../../../Sources/Consensus/ReplicaCore/Restore/RestoreStep.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Sessions/Session.swift
+../../../Sources/Consensus/ReplicaCore/Sessions/Session.swift

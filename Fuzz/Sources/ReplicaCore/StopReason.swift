@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/StopReason.swift
+../../../Sources/Consensus/ReplicaCore/StopReason.swift

@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Apply/StoredReplication.swift
+../../../Sources/Consensus/ReplicaCore/Apply/StoredReplication.swift

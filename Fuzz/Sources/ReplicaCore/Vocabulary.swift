@@ -1,1 +1,1 @@
-../../../Sources/ReplicaCore/Vocabulary.swift
+../../../Sources/Consensus/ReplicaCore/Vocabulary.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Operations/AbsentFeature.swift
+../../../Sources/Interfaces/S3API/Operations/AbsentFeature.swift

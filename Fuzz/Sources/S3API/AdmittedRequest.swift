@@ -1,1 +1,1 @@
-../../../Sources/S3API/Service/AdmittedRequest.swift
+../../../Sources/Interfaces/S3API/Service/AdmittedRequest.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Body/BodyPlan.swift
+../../../Sources/Interfaces/S3API/Body/BodyPlan.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Operations/ByteRange.swift
+../../../Sources/Interfaces/S3API/Operations/ByteRange.swift

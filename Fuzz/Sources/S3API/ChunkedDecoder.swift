@@ -1,1 +1,1 @@
-../../../Sources/S3API/Body/ChunkedDecoder.swift
+../../../Sources/Interfaces/S3API/Body/ChunkedDecoder.swift

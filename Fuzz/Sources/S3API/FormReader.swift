@@ -1,1 +1,1 @@
-../../../Sources/S3API/Forms/FormReader.swift
+../../../Sources/Interfaces/S3API/Forms/FormReader.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Notifications/NotificationTargets.swift
+../../../Sources/Interfaces/S3API/Notifications/NotificationTargets.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Forms/ParameterizedValue.swift
+../../../Sources/Interfaces/S3API/Forms/ParameterizedValue.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Service/S3Consistency.swift
+../../../Sources/Interfaces/S3API/Service/S3Consistency.swift

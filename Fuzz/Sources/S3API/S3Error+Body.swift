@@ -1,1 +1,1 @@
-../../../Sources/S3API/Body/S3Error+Body.swift
+../../../Sources/Interfaces/S3API/Body/S3Error+Body.swift

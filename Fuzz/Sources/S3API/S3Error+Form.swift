@@ -1,1 +1,1 @@
-../../../Sources/S3API/Forms/S3Error+Form.swift
+../../../Sources/Interfaces/S3API/Forms/S3Error+Form.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/Service/S3Error+Front.swift
+../../../Sources/Interfaces/S3API/Service/S3Error+Front.swift

@@ -1,1 +1,1 @@
-../../../Sources/S3API/S3Request.swift
+../../../Sources/Interfaces/S3API/S3Request.swift

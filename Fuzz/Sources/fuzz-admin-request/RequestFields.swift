@@ -1,1 +1,1 @@
-../../../Sources/AdminAPI/RequestFields.swift
+../../../Sources/Interfaces/AdminAPI/RequestFields.swift

@@ -1,1 +1,1 @@
-../../../Sources/AdminAPI/RequestQuery.swift
+../../../Sources/Interfaces/AdminAPI/RequestQuery.swift

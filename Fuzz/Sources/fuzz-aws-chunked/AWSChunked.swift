@@ -1,3 +1,4 @@
+import Authorization
 import NIOCore
 import S3API
 

@@ -1,7 +1,7 @@
 import Backup
-import FileSystem
-import FileSystemTestKit
-import StoredBodies
+import BodyIdentity
+import FileAccess
+import FileAccessTestKit
 
 /// A snapshot file: opened and read to its end, or refused by a `BackupError` that blames the file. What is read encodes to the same header,
 /// and its sections are those that the header tells of. So are those of its beginning, up to the end of the store.

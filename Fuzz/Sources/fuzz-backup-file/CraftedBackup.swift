@@ -1,8 +1,8 @@
 import Backup
+import BodyIdentity
 import Checksum
-import Metadata
+import MetadataState
 import ObjectDataStore
-import StoredBodies
 
 /// A backup file whose header and heads of bodies come from the input, as docs/formats/backup.md draws them, and whose checksums are right.
 ///

@@ -1,1 +1,1 @@
-../../../Sources/Migration/Source/Backoff.swift
+../../../Sources/Interfaces/Migration/Source/Backoff.swift

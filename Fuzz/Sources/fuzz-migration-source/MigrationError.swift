@@ -1,1 +1,1 @@
-../../../Sources/Migration/MigrationError.swift
+../../../Sources/Interfaces/Migration/MigrationError.swift

@@ -1,6 +1,7 @@
-import Metadata
+import MetadataState
 import NIOHTTP1
-import S3API
+import SharedOperations
+import TextFormats
 
 /// An answer of the server that is migrated from: lines of headers, an empty line, and the body. Every parser gets all of it.
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -1,1 +1,1 @@
-../../../Sources/Migration/Source/SourceHead.swift
+../../../Sources/Interfaces/Migration/Source/SourceHead.swift

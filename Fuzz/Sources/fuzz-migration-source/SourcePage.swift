@@ -1,1 +1,1 @@
-../../../Sources/Migration/Source/SourcePage.swift
+../../../Sources/Interfaces/Migration/Source/SourcePage.swift

@@ -1,6 +1,8 @@
-import Metadata
+import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
+import TextFormats
 
 /// Headers that say which bytes are wanted, and when: each line of the input is the value of one of them.
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -1,10 +1,13 @@
+import Authorization
 import Crypto
-import HTTPServer
-import Metadata
+import HTTP1Server
+import MetadataState
 import NIOCore
 import NIOEmbedded
 import NIOHTTP1
 import S3API
+import SharedOperations
+import TextFormats
 
 /// The head of a request up to its admission. A client that has been seen takes a shorter way there, which must say what the long one says.
 ///
@@ -43,7 +46,7 @@ private struct Choice: OptionSet {
 
 /// What is found out about a request.
 private struct Judgement: Equatable {
-    var operation: S3Operation?
+    var operation: RoutedOperation?
     var bucket: String?
     var key: [UInt8]?
     var accessKey: String?
@@ -61,7 +64,7 @@ private func configuration(_ request: Head) -> S3ServiceConfiguration {
 }
 
 private func judgement(of request: Head, by verifier: SignatureVerifier) -> Judgement {
-    var operation: S3Operation?
+    var operation: RoutedOperation?
     do throws(S3Error) {
         let admitted = try AdmittedRequest(
             request.whole, requestID: "", configuration: configuration(request), verifier: verifier, operation: &operation
@@ -153,7 +156,7 @@ private struct Head {
     mutating func presign() {
         let names = Set(headers.map { $0.name.lowercased() }).sorted()
         var list: [UInt8] = []
-        CanonicalRequest.appendEncoded(names.joined(separator: ";").utf8, keepingSlashes: false, to: &list)
+        PathEscape.append(names.joined(separator: ";").utf8, keepingSlashes: false, to: &list)
         target +=
             (target.utf8.contains(UInt8(ascii: "?")) ? "&" : "?") + "X-Amz-Algorithm=AWS4-HMAC-SHA256"
             + "&X-Amz-Credential=\(Signer.accessKey)/\(Signer.scope.text)&X-Amz-Date=\(Signer.timestamp)&X-Amz-Expires=60"

@@ -1,5 +1,5 @@
 import CLibXML2
-import S3API
+import TextFormats
 
 /// A document of a request, with libxml2 as the judge. What we read it reads, with the same elements and the same text; what only it reads
 /// is what our rules leave out (`XMLRefusal.unsupported`).

@@ -209,9 +209,9 @@ class Run:
                 self.problem(f"{kinds_of} held up nothing")
         if counts["kill"] + counts["pause"] + counts["isolate"] >= 5 and len(self.leaders) < 3:
             self.problem(f"the leader hardly changed: terms {sorted(self.leaders)}")
-        if counts["wipe"] and not any("wrongIncarnation" in node.log() or "A peer is refused" in node.log() for node in self.members):
+        if counts["wipe"] and not any("wrongIncarnation" in node.log() or "Rejected a peer" in node.log() for node in self.members):
             self.problem("nobody refused the wiped disk")
-        if counts["far-behind"] and not any("A snapshot is the state now" in node.log() for node in self.members):
+        if counts["far-behind"] and not any("Installed a snapshot" in node.log() for node in self.members):
             self.problem("no node that was far behind has got a snapshot")
         if sum(count for (_, outcome), count in self.history.counts.items() if outcome == "done") < 10 * self.options.minutes:
             self.problem("hardly any write succeeded")
@@ -249,7 +249,7 @@ class Run:
         print(f"  network       {getattr(self, 'network', self.faults.proxy_counts)}")
         print(f"  leaders       {len(self.leaders)} terms with a leader, by {sorted(set().union(*self.leaders.values()))}")
         print(f"  starts        {({node.number: node.starts for node in self.cluster.nodes})}")
-        installed = {node.number: node.log().count("A snapshot is the state now") for node in self.cluster.nodes}
+        installed = {node.number: node.log().count("Installed a snapshot") for node in self.cluster.nodes}
         print(f"  snapshots     installed {installed}")
         print(f"  checkpoints   {dict(self.checkpoints.counts)}, {len(self.checkpoints.buckets)} new buckets, {len(self.checkpoints.users)} new users")
         print(f"  bodies        {({watcher.node.number: dict(watcher.bodies) for watcher in self.watchers})}, rot on node {self.faults.rotting.number}")

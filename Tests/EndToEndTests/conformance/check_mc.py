@@ -194,7 +194,7 @@ def test_event(tmp_path):
     try:
         mc = Client(server.start(), tmp_path)
         mc("mb", "here/told")
-        assert "no events for reads" in mc.refusal("event", "add", "here/told", ARN, "--event", "get")
+        assert "does not emit events for object reads" in mc.refusal("event", "add", "here/told", ARN, "--event", "get")
         mc("event", "add", "here/told", ARN, "--suffix", ".jpg")
         events = ["s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectAccessed:*"]
         (rule,) = mc("event", "ls", "here/told")

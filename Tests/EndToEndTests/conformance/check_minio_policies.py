@@ -175,14 +175,14 @@ def admitted(server, key, buckets):
 
 # Words of the report, and the operations whose loss they announce.
 ANNOUNCED = {
-    "ListBuckets is refused": "ListBuckets",
+    "ListBuckets is denied": "ListBuckets",
     "denies listing versions": r"GET \?versions",
     "denies listening": "listen",
     "does not allow s3:GetObjectVersionAttributes": "attributes of a version",
-    "the ACLs of objects": "(get|put) acl",
+    "object ACLs": "(get|put) acl",
     "cannot be translated": "",
     "a write with If-Match": "put with If-Match",
-    "a copy of an object with tags": "copy with tags",
+    "copying an object with tags": "copy with tags",
     "the attributes of a version": "attributes of a version",
 }
 

@@ -1,5 +1,5 @@
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
@@ -15,7 +15,7 @@ struct ChangeFeedTests {
         return try reader.changes(ListChanges(after: after), upTo: bench.index.rawValue)
     }
 
-    private static func code(_ body: () throws(MetadataReadError) -> ListChangesPage) -> MetadataError.Code? {
+    private static func code(_ body: () throws(MetadataReadError) -> ListChangesPage) -> EngineError.Code? {
         do throws(MetadataReadError) { _ = try body() } catch {
             if case .failed(let failure) = error { return failure.code }
         }

@@ -1,8 +1,8 @@
-import Metadata
+import BodyIdentity
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
-import StoredBodies
 import Testing
 
 @Suite("An operation whose body too few members hold")
@@ -15,7 +15,7 @@ struct HolderTests {
             change: .putObject(
                 PutObject(
                     bucket: BucketReference(name: TestOperations.bucket, requiredOwner: nil),
-                    key: try ObjectKey(Array("key".utf8)), body: .stored(body), etag: ETag(high: 0, low: 1),
+                    key: try ObjectKey(Array("key".utf8)), body: .stored(body), etag: EntityTag(high: 0, low: 1),
                     owner: TestOperations.owner)))
         operation.bodyHolders = holders
         return operation.encoded

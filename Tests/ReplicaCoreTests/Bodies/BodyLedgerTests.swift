@@ -1,6 +1,6 @@
+import BodyIdentity
 import Raft
 import ReplicaCore
-import StoredBodies
 import Testing
 
 @Suite struct BodyLedgerTests {

@@ -1,7 +1,7 @@
-import Metadata
+import BodyIdentity
+import MetadataState
 import Raft
 import ReplicaCore
-import StoredBodies
 import Testing
 
 @Suite struct BodyUploadTests {

@@ -1,5 +1,5 @@
+import BodyIdentity
 import ReplicaCore
-import StoredBodies
 import Testing
 
 @Suite("Which orphans a replica cannot explain")

@@ -1,5 +1,5 @@
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
@@ -221,7 +221,7 @@ final class TestCluster {
     }
 
     func read(
-        _ consistency: ReadConsistency, on node: TestNode, minimumIndex: LogIndex = .zero, within milliseconds: UInt64 = 10_000
+        _ consistency: ReadLevel, on node: TestNode, minimumIndex: LogIndex = .zero, within milliseconds: UInt64 = 10_000
     ) -> RequestToken {
         let token = token()
         let deadline = now.adding(milliseconds: milliseconds)

@@ -1,9 +1,9 @@
+import BodyIdentity
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
-import StoredBodies
 import Testing
 
 /// One node of a test's cluster: a replica with a log, a state machine and snapshots in memory, which do at once what they are

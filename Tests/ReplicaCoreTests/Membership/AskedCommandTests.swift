@@ -1,4 +1,4 @@
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import Testing

@@ -1,4 +1,4 @@
-import Metadata
+import MetadataState
 import NIOCore
 import ReplicaCore
 import Testing
@@ -12,8 +12,8 @@ struct NeededVersionTests {
     private static let rename = MetadataChange.renameObject(
         RenameObject(bucket: bucket, source: key, destination: ObjectKey(validated: Array("other".utf8)), owner: owner))
 
-    private static func put(_ body: ObjectBody) -> MetadataChange {
-        .putObject(PutObject(bucket: bucket, key: key, body: body, etag: ETag(high: 0, low: 1), owner: owner))
+    private static func put(_ body: VersionBody) -> MetadataChange {
+        .putObject(PutObject(bucket: bucket, key: key, body: body, etag: EntityTag(high: 0, low: 1), owner: owner))
     }
 
     private static func createBucket(with kinds: BucketDocumentKind...) -> MetadataChange {
@@ -47,7 +47,7 @@ struct NeededVersionTests {
     @Test("A newer checksum needs its version wherever it stands", arguments: ChecksumAlgorithm.allCases)
     func checksums(algorithm: ChecksumAlgorithm) {
         let (bucket, key, owner) = (Self.bucket, Self.key, Self.owner)
-        let (body, etag) = (ObjectBody.inline(ByteBuffer()), ETag(high: 0, low: 1))
+        let (body, etag) = (VersionBody.inline(ByteBuffer()), EntityTag(high: 0, low: 1))
         let checksum = ObjectChecksum(algorithm: algorithm, kind: .fullObject, digest: [])
         let upload = MultipartUploadReference(
             bucket: bucket, key: key, uploadID: UploadID(position: CommitPosition(index: 1, offset: 0)))
@@ -55,7 +55,7 @@ struct NeededVersionTests {
             .putObject(PutObject(bucket: bucket, key: key, body: body, etag: etag, checksum: checksum, owner: owner)),
             .createMultipartUpload(
                 CreateMultipartUpload(
-                    bucket: bucket, key: key, attributes: ObjectAttributes(), owner: owner, checksumAlgorithm: algorithm)),
+                    bucket: bucket, key: key, attributes: StoredAttributes(), owner: owner, checksumAlgorithm: algorithm)),
             .putPart(PutPart(upload: upload, number: 1, body: body, etag: etag, checksum: checksum)),
             .completeMultipartUpload(CompleteMultipartUpload(upload: upload, parts: [], checksum: checksum)),
             .completeMultipartUpload(

@@ -1,4 +1,4 @@
-import Metadata
+import MetadataState
 import Raft
 import RandomTestKit
 import ReplicaCore

@@ -1,4 +1,4 @@
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import Testing
@@ -74,7 +74,7 @@ struct StalenessTests {
     func suspended() throws {
         let cluster = try TestCluster.ready(3)
         let reader = try #require(cluster.followers.first)
-        let bound = ReadConsistency.boundedStaleness(maxStalenessMilliseconds: 1000)
+        let bound = ReadLevel.boundedStaleness(maxStalenessMilliseconds: 1000)
         let warm = cluster.read(bound, on: reader)
         try cluster.run(upTo: 100) { reader.reads[warm] != nil }
         let later = cluster.now.adding(milliseconds: 60_000)

@@ -1,9 +1,9 @@
+import BodyIdentity
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
-import StoredBodies
 import Testing
 
 /// A state machine whose state is replaced, and the states that it is replaced by.
@@ -78,7 +78,7 @@ private struct RestoreBench {
 
     /// - Returns: why it is refused; nil: it is not.
     @discardableResult
-    mutating func step(_ node: UInt64, _ step: RestoreStep, from backup: Backup? = nil) throws -> MetadataError? {
+    mutating func step(_ node: UInt64, _ step: RestoreStep, from backup: Backup? = nil) throws -> EngineError? {
         let report = try apply([entry(command(node, .restore, step.encoded()))], from: backup)
         switch report.operations.first?.result {
         case .applied(.change(.success(.done)))?: return nil

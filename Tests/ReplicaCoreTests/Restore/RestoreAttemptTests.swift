@@ -1,7 +1,7 @@
-import Metadata
+import BodyIdentity
+import MetadataState
 import Raft
 import ReplicaCore
-import StoredBodies
 import Testing
 
 @Suite struct RestoreAttemptTests {
@@ -9,7 +9,7 @@ import Testing
     static let file = StoredBody(id: BodyID(origin: 1, sequence: 1), length: 10)
     static let cancel = RestoreAttempt.Step.propose(.cancel(id))
     static let done = ProposalOutcome.committed(LogIndex(7), .change(.success(.done)))
-    static let refused = ProposalOutcome.committed(LogIndex(7), .change(.failure(MetadataError(.unavailable))))
+    static let refused = ProposalOutcome.committed(LogIndex(7), .change(.failure(EngineError(.unavailable))))
 
     static func attempt() -> RestoreAttempt {
         RestoreAttempt(id, in: Configuration(voters: [NodeID(1), NodeID(2), NodeID(3)]))

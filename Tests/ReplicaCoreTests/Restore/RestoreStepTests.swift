@@ -1,8 +1,8 @@
-import Metadata
+import BodyIdentity
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
-import StoredBodies
 import Testing
 
 @Suite("The bytes of a step of a restore")

@@ -1,9 +1,9 @@
+import BodyIdentity
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
-import StoredBodies
 import Testing
 
 /// A snapshot file, as far as tests have any.

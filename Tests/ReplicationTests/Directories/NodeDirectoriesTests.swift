@@ -1,6 +1,7 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Foundation
+import MetadataState
 import Raft
 import RaftStorage
 import ReplicaCore

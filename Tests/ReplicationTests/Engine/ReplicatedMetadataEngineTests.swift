@@ -1,14 +1,15 @@
+import BodyIdentity
 import BodyReplication
-import FileSystem
+import Engines
+import FileAccess
 import Foundation
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import Raft
 import RaftStorage
 import ReplicaCore
 import Replication
-import StoredBodies
 import Testing
 
 /// A cluster of one over a real directory. Several nodes are tested as processes, from outside.
@@ -18,24 +19,9 @@ struct ReplicatedMetadataEngineTests {
     private static let owner = Owner(canonicalID: "owner", displayName: "Owner")
     private static let bucket = BucketReference(name: "bucket", requiredOwner: nil)
 
-    private func open(node: UInt64 = 1) throws -> ReplicatedMetadataEngine {
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        var node = RaftNodeConfiguration(
-            nodeID: NodeID(node), nodes: [RaftNodeConfiguration.Node(id: NodeID(node), address: "127.0.0.1:1")],
-            listenHost: "127.0.0.1", listenPort: 0, dataDirectory: directory, logDirectory: "\(directory)/log",
-            statePaths: StateStorage.Paths(keyValue: "\(directory)/kv", snapshots: "\(directory)/snapshots"),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        node.log.segmentByteCount = 1 << 20
-        node.replica.raft.electionTicks = 10
-        var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
-        configuration.requestTimeoutMilliseconds = 10_000
-        configuration.reservedByteCount = 0
-        return try ReplicatedMetadataEngine(configuration)
-    }
-
     /// Opens the engine, lets `body` use it, and closes it.
-    private func use<Value>(_ body: (ReplicatedMetadataEngine) async throws -> Value) async throws -> Value {
-        let engine = try open()
+    private func use<Value>(_ body: (ReplicatedEngine) async throws -> Value) async throws -> Value {
+        let engine = try ReplicatedEngine.alone(in: directory)
         do {
             _ = try await engine.start()
             let value = try await body(engine)
@@ -47,15 +33,14 @@ struct ReplicatedMetadataEngineTests {
         }
     }
 
-    private func put(_ key: String, _ engine: ReplicatedMetadataEngine, _ consistency: WriteConsistency = .strong) async throws
-    {
+    private func put(_ key: String, _ engine: ReplicatedEngine, _ consistency: WriteConsistency = .strong) async throws {
         let request = PutObject(
             bucket: Self.bucket, key: try ObjectKey(Array(key.utf8)), body: .inline(ByteBuffer(string: key)),
-            etag: ETag(high: 1, low: 2), owner: Self.owner)
-        _ = try await engine.putObject(request, consistency: consistency)
+            etag: EntityTag(high: 1, low: 2), owner: Self.owner)
+        _ = try await engine.write(request, consistency: consistency)
     }
 
-    private func get(_ key: String, _ engine: ReplicatedMetadataEngine, _ read: ReadOptions) async throws -> String? {
+    private func get(_ key: String, _ engine: ReplicatedEngine, _ read: ReadOptions) async throws -> String? {
         let (_, body) = try await engine.getObjectReader(
             GetObject(bucket: Self.bucket, key: try ObjectKey(Array(key.utf8)), read: read))
         return body.inlineBytes.map { String(buffer: $0) }
@@ -64,7 +49,7 @@ struct ReplicatedMetadataEngineTests {
     private func retry(_ body: () async throws -> Void) async throws {
         // The first election takes a moment.
         while true {
-            do { return try await body() } catch let error as MetadataError where error.code == .timeout { continue }
+            do { return try await body() } catch let error as EngineError where error.code == .timeout { continue }
         }
     }
 
@@ -72,7 +57,7 @@ struct ReplicatedMetadataEngineTests {
     func coldWrite() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await use { engine in
-            try await retry { try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: "")) }
+            try await retry { try await engine.write(CreateBucket(name: "bucket", owner: Self.owner, location: "")) }
             try await put("cold", engine)
         }
         try await use { engine in
@@ -81,11 +66,11 @@ struct ReplicatedMetadataEngineTests {
                 MetadataChange.putObject(
                     PutObject(
                         bucket: Self.bucket, key: try ObjectKey(Array(key.utf8)), body: .inline(ByteBuffer(string: "x")),
-                        etag: ETag(high: 1, low: 2), owner: Self.owner))
+                        etag: EntityTag(high: 1, low: 2), owner: Self.owner))
             }
             _ = try await engine.write(.batchOps(changes)).get()
             let usage = try await engine.bucketUsage(Self.bucket, read: .linearizable)
-            #expect(usage == BucketUsage(objectCount: 3, versionCount: 3, byteCount: 6))
+            #expect(usage == BucketTotals(objectCount: 3, versionCount: 3, byteCount: 6))
         }
     }
 
@@ -94,7 +79,7 @@ struct ReplicatedMetadataEngineTests {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let index = try await use { engine in
             try await retry {
-                try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
+                try await engine.write(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
             }
             for number in 0..<50 { try await put("key\(number)", engine) }
             let index = try #require(engine.appliedIndex)
@@ -118,18 +103,18 @@ struct ReplicatedMetadataEngineTests {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await use { engine in
             try await retry {
-                try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
+                try await engine.write(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
             }
             try await put("soon", engine, .eventual)
             try await put("behind", engine)
             #expect(try await get("soon", engine, .linearizable) == "soon")
             let request = PutObject(
                 bucket: Self.bucket, key: try ObjectKey(Array("soon".utf8)), body: .inline(ByteBuffer()),
-                etag: ETag(high: 0, low: 0), owner: Self.owner, conditions: WriteConditions(ifNoneMatch: [.any]))
+                etag: EntityTag(high: 0, low: 0), owner: Self.owner, conditions: WriteConditions(ifNoneMatch: [.any]))
             do {
-                _ = try await engine.putObject(request, consistency: .eventual)
+                _ = try await engine.write(request, consistency: .eventual)
                 Issue.record("a condition was ignored")
-            } catch let error as MetadataError { #expect(error.code == .preconditionFailed) }
+            } catch let error as EngineError { #expect(error.code == .preconditionFailed) }
         }
     }
 
@@ -140,11 +125,11 @@ struct ReplicatedMetadataEngineTests {
         let key = try ObjectKey(Array("key".utf8))
         try await use { engine in
             try await retry {
-                try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
+                try await engine.write(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
             }
             try await put("key", engine)
-            _ = try await engine.setObjectTagging(SetObjectTagging(bucket: Self.bucket, key: key, tags: tags))
-            try await engine.setBucketTagging(SetBucketTagging(bucket: Self.bucket, tags: tags))
+            _ = try await engine.write(SetObjectTagging(bucket: Self.bucket, key: key, tags: tags))
+            try await engine.write(SetBucketTagging(bucket: Self.bucket, tags: tags))
             let index = try #require(engine.appliedIndex)
             for read in [ReadOptions.linearizable, .eventual, ReadOptions(.eventual, minimumIndex: index)] {
                 let info = try await engine.headObject(GetObject(bucket: Self.bucket, key: key, read: read))
@@ -153,9 +138,9 @@ struct ReplicatedMetadataEngineTests {
             }
             do {
                 let missing = try ObjectKey(Array("missing".utf8))
-                _ = try await engine.setObjectTagging(SetObjectTagging(bucket: Self.bucket, key: missing, tags: tags))
+                _ = try await engine.write(SetObjectTagging(bucket: Self.bucket, key: missing, tags: tags))
                 Issue.record("what is not there was tagged")
-            } catch let error as MetadataError { #expect(error.code == .noSuchKey) }
+            } catch let error as EngineError { #expect(error.code == .noSuchKey) }
         }
     }
 
@@ -164,26 +149,26 @@ struct ReplicatedMetadataEngineTests {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await use { engine in
             try await retry {
-                try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
+                try await engine.write(CreateBucket(name: "bucket", owner: Self.owner, location: ""))
             }
             let bytes = ByteBuffer(bytes: (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) })
             let kept = try await store(bytes, engine)
-            _ = try await engine.putObject(try request("large", kept))
+            _ = try await engine.write(try request("large", kept))
             let found = try await engine.getObjectReader(GetObject(bucket: Self.bucket, key: try key("large")))
             #expect(try await found.body.read(at: 100_000, maxByteCount: 50) == bytes.getSlice(at: 100_000, length: 50))
             // A body belongs to one object, and to none when it was given up.
-            await #expect(throws: MetadataError.self) { try await engine.putObject(try request("second", kept)) }
+            await #expect(throws: EngineError.self) { try await engine.write(try request("second", kept)) }
             let abandoned = try await store(bytes, engine)
             _ = await engine.write(.change(.abandonBodies([abandoned.id, kept.id])))
-            await #expect(throws: MetadataError.self) { try await engine.putObject(try request("late", abandoned)) }
+            await #expect(throws: EngineError.self) { try await engine.write(try request("late", abandoned)) }
             // Nobody says who holds it.
             let unheld = StoredBody(id: BodyID(origin: 9, sequence: 9), length: 200_000)
-            await #expect(throws: MetadataError.self) { try await engine.putObject(try request("unheld", unheld)) }
+            await #expect(throws: EngineError.self) { try await engine.write(try request("unheld", unheld)) }
             #expect(try await found.body.read(at: 0, maxByteCount: 5) == bytes.getSlice(at: 0, length: 5))
         }
     }
 
-    private func store(_ bytes: ByteBuffer, _ engine: ReplicatedMetadataEngine) async throws -> StoredBody {
+    private func store(_ bytes: ByteBuffer, _ engine: ReplicatedEngine) async throws -> StoredBody {
         let writer = try await engine.makeBodyWriter()
         try await writer.write(bytes)
         return try await writer.finish()
@@ -193,13 +178,13 @@ struct ReplicatedMetadataEngineTests {
 
     private func request(_ name: String, _ body: StoredBody) throws -> PutObject {
         PutObject(
-            bucket: Self.bucket, key: try key(name), body: .stored(body), etag: ETag(high: 1, low: 2), owner: Self.owner)
+            bucket: Self.bucket, key: try key(name), body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: Self.owner)
     }
 
     @Test("A closed engine refuses everything at once, and may be closed again")
     func closed() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let engine = try open()
+        let engine = try ReplicatedEngine.alone(in: directory)
         _ = try await engine.start()
         await engine.close()
         await engine.close()
@@ -207,11 +192,11 @@ struct ReplicatedMetadataEngineTests {
         do {
             try await put("late", engine)
             Issue.record("a closed engine has taken a write")
-        } catch let error as MetadataError { #expect(error.code == .unavailable) }
+        } catch let error as EngineError { #expect(error.code == .unavailable) }
         do {
             _ = try await get("late", engine, .linearizable)
             Issue.record("a closed engine has answered a read")
-        } catch let error as MetadataError { #expect(error.code == .unavailable) }
+        } catch let error as EngineError { #expect(error.code == .unavailable) }
         #expect(await engine.node.status().state == .stopped)
     }
 
@@ -219,6 +204,24 @@ struct ReplicatedMetadataEngineTests {
     func anotherNode() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await use { _ in }
-        #expect(throws: RaftNodeError.self) { _ = try open(node: 2) }
+        #expect(throws: RaftNodeError.self) { _ = try ReplicatedEngine.alone(in: directory, node: 2) }
+    }
+}
+
+extension ReplicatedEngine {
+    /// Opens the only member of a cluster.
+    static func alone(in directory: String, node: UInt64 = 1) throws -> ReplicatedEngine {
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        var node = RaftNodeConfiguration(
+            nodeID: NodeID(node), nodes: [RaftNodeConfiguration.Node(id: NodeID(node), address: "127.0.0.1:1")],
+            listenHost: "127.0.0.1", listenPort: 0, dataDirectory: directory, logDirectory: "\(directory)/log",
+            statePaths: StateStorage.Paths(keyValue: "\(directory)/kv", snapshots: "\(directory)/snapshots"),
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        node.log.segmentByteCount = 1 << 20
+        node.replica.raft.electionTicks = 10
+        var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
+        configuration.requestTimeoutMilliseconds = 10_000
+        configuration.reservedByteCount = 0
+        return try ReplicatedEngine(configuration)
     }
 }

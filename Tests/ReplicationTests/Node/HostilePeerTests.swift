@@ -1,8 +1,10 @@
+import BodyIdentity
 import BodyReplication
+import Engines
 import Foundation
 import LogTestKit
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOPosix
 import PeerTransport
@@ -10,7 +12,6 @@ import Raft
 import RaftStorage
 import ReplicaCore
 import Replication
-import StoredBodies
 import Synchronization
 import Testing
 
@@ -22,7 +23,7 @@ struct HostilePeerTests {
     private static let owner = Owner(canonicalID: "owner", displayName: "Owner")
 
     /// - Parameter nodes: those that are configured; the first is this one.
-    private func use(_ nodes: [UInt64], _ body: (ReplicatedMetadataEngine, Int) async throws -> Void) async throws {
+    private func use(_ nodes: [UInt64], _ body: (ReplicatedEngine, Int) async throws -> Void) async throws {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let log = log
         var node = RaftNodeConfiguration(
@@ -35,7 +36,7 @@ struct HostilePeerTests {
         var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
         configuration.reservedByteCount = 0
         configuration.bodyExchange.receptionCountMax = 100
-        let engine = try ReplicatedMetadataEngine(configuration)
+        let engine = try ReplicatedEngine(configuration)
         do {
             let address = try await engine.start()
             try await body(engine, address.port ?? 0)
@@ -46,11 +47,11 @@ struct HostilePeerTests {
         await engine.close()
     }
 
-    private func write(_ name: String, _ engine: ReplicatedMetadataEngine) async throws {
+    private func write(_ name: String, _ engine: ReplicatedEngine) async throws {
         // The first election takes a moment.
         while true {
-            do throws(MetadataError) {
-                return try await engine.createBucket(CreateBucket(name: name, owner: Self.owner, location: ""))
+            do throws(EngineError) {
+                return try await engine.write(CreateBucket(name: name, owner: Self.owner, location: ""))
             } catch {
                 guard error.code == .timeout else { throw error }
             }
@@ -113,7 +114,7 @@ struct HostilePeerTests {
                 try await peer.send(each.body)
                 while !peer.isClosed { try await Task.sleep(for: .milliseconds(2)) }
             }
-            let count = log.count("a connection sent what no peer sends") + log.count("A peer breaks the protocol")
+            let count = log.count("a connection that violated the peer protocol") + log.count("A peer violated the protocol")
             #expect(count == 1, "\(log.lines)")
             try await write("second", engine)
         }

@@ -1,7 +1,7 @@
 import Checksum
-import FileSystem
+import FileAccess
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import Replication

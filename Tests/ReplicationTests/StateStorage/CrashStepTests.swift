@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Foundation
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import Replication
@@ -240,6 +240,18 @@ struct RefusingDiskTests {
             }
             files.disarm()
             try receive()
+        }
+    }
+}
+
+extension StateStorageError {
+    /// Space may make it succeed.
+    fileprivate var isOutOfSpace: Bool {
+        switch self {
+        case .fileSystem(let error): error.code == .noSpace
+        case .store(let error): error.code == .noSpace
+        case .spaceMissing: true
+        case .damaged, .stateOfNoCluster, .unknownSnapshot, .unknownChunk: false
         }
     }
 }

@@ -1,5 +1,5 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Foundation
 import Raft
 import ReplicaCore
@@ -50,7 +50,7 @@ struct NodeIdentityFileTests {
         #expect(contents.isRemoved && contents.cluster == ClusterID(5) && contents.startCount == 1)
         #expect(try file.leave() == contents)
         let reason = failure { () throws(NodeIdentityError) in try file.countStart(of: NodeID(2)) }
-        #expect(reason?.hasPrefix("/data is node 2 of cluster 5, which has removed it") == true)
+        #expect(reason?.hasPrefix("/data belongs to node 2, which was removed from cluster 5") == true)
         #expect(try file.load()?.startCount == 1)
     }
 
@@ -67,10 +67,10 @@ struct NodeIdentityFileTests {
         #expect(failure { () throws(NodeIdentityError) in try file.join(ClusterID(1)) } == "/data/IDENTITY is missing")
         let made = try file.create(node: NodeID(2))
         #expect(
-            failure { () throws(NodeIdentityError) in try file.create(node: NodeID(2)) } == "/data/IDENTITY is there already")
+            failure { () throws(NodeIdentityError) in try file.create(node: NodeID(2)) } == "/data/IDENTITY already exists")
         #expect(
             failure { () throws(NodeIdentityError) in try file.countStart(of: NodeID(3)) }
-                == "/data belongs to node 2, the configuration says 3")
+                == "/data belongs to node 2, but the configuration says 3")
         _ = try file.join(ClusterID(8))
         #expect(
             failure { () throws(NodeIdentityError) in try file.join(ClusterID(9)) }

@@ -1,8 +1,8 @@
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import Foundation
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import Replication

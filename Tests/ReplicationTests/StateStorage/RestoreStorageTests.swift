@@ -1,14 +1,14 @@
 import Backup
+import BodyIdentity
 import Checksum
-import FileSystem
-import FileSystemTestKit
+import FileAccess
+import FileAccessTestKit
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit
 import Replication
-import StoredBodies
 import Testing
 
 /// What replicas get of a snapshot file: its header, and the store in it.

@@ -1,7 +1,7 @@
-import FileSystem
+import FileAccess
 import Foundation
 import KeyValueStore
-import Metadata
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit

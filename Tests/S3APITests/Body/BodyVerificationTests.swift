@@ -1,14 +1,17 @@
+import Authorization
 import Checksum
 import Crypto
-import HTTPServer
-import Metadata
+import HTTP1Server
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import RandomTestKit
 import S3API
+import SharedOperations
 import Synchronization
 import Testing
+import TextFormats
 
 /// A body that arrives in given pieces, and perhaps breaks off.
 final class ScriptedBody: HTTPBodyStream {

@@ -1,3 +1,4 @@
+import Authorization
 import NIOCore
 import RandomTestKit
 import S3API

@@ -1,5 +1,7 @@
+import Authorization
 import S3API
 import Testing
+import TextFormats
 
 @Suite("Policies of forms")
 struct FormPolicyTests {

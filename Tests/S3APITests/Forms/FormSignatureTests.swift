@@ -1,6 +1,8 @@
+import Authorization
 import Crypto
 import S3API
 import Testing
+import TextFormats
 
 @Suite("Who signed a form")
 struct FormSignatureTests {

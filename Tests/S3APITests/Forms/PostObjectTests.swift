@@ -1,26 +1,30 @@
-import HTTPServer
+import Engines
+import HTTP1Server
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Testing
+import TextFormats
 
-@Suite("PostObject")
+@Suite("PostObject", .closingEngines)
 struct PostObjectTests {
-    private let engine = MemoryEngine()
-    private let service: S3Service<MemoryEngine>
+    private let engine: TestEngine
+    private let service: S3Service<TestEngine>
 
     init() async throws {
+        engine = try TestEngine()
         var configuration = S3ServiceConfiguration(
             credentials: TestSigner.credentials, clock: { TestSigner.nowMilliseconds })
         configuration.domains = S3Domains(["s3.example.com"])
         service = S3Service(
             engine: engine, configuration: configuration, hashing: S3HashingPool(threads: .singleton),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        try await engine.createBucket(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
-        try await engine.createBucket(
+        try await engine.write(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
+        try await engine.write(
             CreateBucket(name: "theirs", owner: Owner(canonicalID: "other", displayName: "Other"), location: ""))
     }
 
@@ -155,7 +159,7 @@ struct PostObjectTests {
                 #expect(text(response).contains("<Code>\(code)</Code>"), "\(code): \(text(response))")
             }
         }
-        await #expect(throws: MetadataError.self) { try await object("k") }
+        await #expect(throws: EngineError.self) { try await object("k") }
     }
 
     @Test("The signer needs the right to write; so does everybody, if nobody signed")
@@ -165,7 +169,7 @@ struct PostObjectTests {
         let policy = """
             {"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::theirs/*"}}
             """
-        try await engine.setBucketDocument(
+        try await engine.write(
             SetBucketDocument(
                 bucket: BucketReference(name: "theirs", requiredOwner: nil), kind: .policy, bytes: Array(policy.utf8)))
         #expect(await post(theirs, to: "/theirs").status == .noContent)

@@ -1,23 +1,28 @@
+import Authorization
 import Crypto
-import HTTPServer
+import Engines
+import HTTP1Server
 import LogTestKit
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Synchronization
 import Telemetry
 import Testing
 
-@Suite("The endpoint of IAM and STS")
+@Suite("The endpoint of IAM and STS", .closingEngines)
 struct IAMServiceTests {
-    private let engine = MemoryEngine()
+    private let engine: TestEngine
     private let log = RecordedLog()
     private let metrics = PrometheusMetricsFactory()
 
-    private func service(masterSecrets: [String] = ["master"]) -> S3Service<MemoryEngine> {
+    init() throws { engine = try TestEngine() }
+
+    private func service(masterSecrets: [String] = ["master"]) -> S3Service<TestEngine> {
         var configuration = S3ServiceConfiguration(
             credentials: TestSigner.credentials, clock: { TestSigner.nowMilliseconds })
         configuration.masterSecrets = masterSecrets
@@ -28,7 +33,7 @@ struct IAMServiceTests {
 
     private func send(
         _ method: HTTPMethod, _ target: String, _ body: String = "", headers: HTTPHeaders = [:], by signer: TestSigner,
-        to service: S3Service<MemoryEngine>
+        to service: S3Service<TestEngine>
     ) async throws -> (status: UInt, text: String) {
         let hash = hexadecimal(SHA256.hash(data: Array(body.utf8)))
         var headers = headers
@@ -43,7 +48,7 @@ struct IAMServiceTests {
     }
 
     private func perform(
-        _ form: String, by signer: TestSigner = TestSigner(), to service: S3Service<MemoryEngine>
+        _ form: String, by signer: TestSigner = TestSigner(), to service: S3Service<TestEngine>
     ) async throws -> (status: UInt, text: String) {
         var signer = signer
         signer.service = "iam"
@@ -58,7 +63,7 @@ struct IAMServiceTests {
     }
 
     /// A new user, and a new key of theirs.
-    private func makeUser(_ name: String, _ service: S3Service<MemoryEngine>) async throws -> TestSigner {
+    private func makeUser(_ name: String, _ service: S3Service<TestEngine>) async throws -> TestSigner {
         #expect(try await perform("Action=CreateUser&UserName=\(name)", to: service).status == 200)
         let made = try await perform("Action=CreateAccessKey&UserName=\(name)", to: service)
         #expect(made.status == 200, "\(made.text)")
@@ -146,22 +151,23 @@ struct IAMServiceTests {
     @Test("A node that is behind takes a key for what it is in the newest state, and waits for that once if it knows the key")
     func behind() async throws {
         let service = service()
-        let empty = engine.accessRecords
+        let empty = try engine.real.publication.view()
         let ann = try await makeUser("ann", service)
-        let made = engine.accessRecords
+        let made = try engine.real.publication.view()
         let key = "UserName=ann&AccessKeyId=\(ann.accessKey)"
         #expect(try await perform("Action=DeleteAccessKey&\(key)", to: service).status == 200)
-        let deleted = engine.accessRecords
+        let deleted = try engine.real.publication.view()
         var bea = ann
         bea.secretKey = "another-secret"
         let create = "Action=CreateAccessKey&\(key)&SecretAccessKey=\(bea.secretKey)"
         #expect(try await perform(create, to: service).status == 200)
-        let madeAnew = engine.accessRecords
+        let madeAnew = try engine.real.publication.view()
         for (signer, here, newest, status, waitCount) in [
             (ann, made, made, 200, 1), (ann, empty, made, 200, 2), (ann, made, deleted, 403, 1), (ann, made, madeAnew, 403, 1),
             (bea, made, madeAnew, 200, 2), (TestSigner(), empty, made, 200, 1),
         ] {
-            engine.state.withLock { ($0.access, $0.newerAccess, $0.waitCount) = (here, newest, 0) }
+            engine.real.publication.publish(here)
+            engine.state.withLock { ($0.newerView, $0.waitCount) = (newest, 0) }
             let answer = try await perform("Action=GetCallerIdentity", by: signer, to: service)
             #expect(answer.status == status && engine.state.withLock { $0.waitCount } == waitCount, "\(answer.text)")
             #expect(answer.text.contains("<Code>InvalidClientTokenId</Code>") == (status == 403))
@@ -243,7 +249,7 @@ struct IAMServiceTests {
     /// Both clusters were set up alike, so that their logs have the same positions.
     @Test("After a snapshot of another cluster was restored, only its keys and policies count")
     func restored() async throws {
-        let other = IAMServiceTests()
+        let other = try IAMServiceTests()
         var signers: [TestSigner] = []
         for (cluster, folder) in [(self, "old"), (other, "new")] {
             let service = cluster.service()
@@ -267,9 +273,8 @@ struct IAMServiceTests {
             return statuses
         }
         #expect(try await statuses() == [200, 403, 403, 403])
-        let state = other.engine.state.withLock { $0 }
-        #expect(engine.state.withLock { $0.access.version } == state.access.version)
-        engine.state.withLock { $0 = state }
+        #expect(engine.accessRecords.version == other.engine.accessRecords.version)
+        engine.real.publication.publish(try other.engine.real.publication.view())
         #expect(try await statuses() == [403, 403, 403, 200])
     }
 
@@ -299,6 +304,6 @@ struct IAMServiceTests {
                     eventLoop: MultiThreadedEventLoopGroup.singleton.any()))
             #expect(response.status == (calls.isEmpty ? .ok : .forbidden))
         }
-        #expect(engine.bodyCount == (byteCount > 100_000 ? 1 : 0))
+        try await engine.expectBodies(byteCount > 100_000 ? 1 : 0)
     }
 }

@@ -1,11 +1,13 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import S3API
 import Synchronization
 import Testing
+import TextFormats
 
-@Suite("Notifications of a bucket are configured")
+@Suite("Notifications of a bucket are configured", .closingEngines)
 struct NotificationConfigurationTests {
     /// Takes tests, or does not.
     private final class Targets: NotificationTargets {
@@ -125,21 +127,21 @@ struct NotificationConfigurationTests {
     func put() async throws {
         let targets = Targets()
         let service = try await OperationsHarness(notificationTargets: targets)
-        func rules() throws -> [NotificationConfiguration.Rule] {
-            let documents = service.engine.state.withLock { $0.buckets["bucket"]?.documents }
-            return try NotificationConfiguration(stored: try #require(documents)[.notification]).rules
+        func rules() async throws -> [NotificationConfiguration.Rule] {
+            let bucket = BucketReference(name: "bucket", requiredOwner: nil)
+            let documents = try await service.engine.getBucketDocuments(bucket, read: .linearizable)
+            return try NotificationConfiguration(stored: documents[.notification]).rules
         }
         let empty = Self.document()
         let (first, second) = (Self.queue("s3:ObjectCreated:*"), Self.queue("s3:ObjectRemoved:*", target: "two"))
         try await service.send(.PUT, "/bucket?notification", body: Self.document(first))
-        let begun = try rules()[0]
+        let begun = try await rules()[0]
         #expect(!begun.id.isEmpty && targets.tested.withLock { $0 } == ["one bucket"])
-        let position = service.engine.state.withLock { state in
-            state.position += 100
-            return state.position
-        }
+        try await service.send(.PUT, "/bucket/key", body: "x")
+        let position = try await service.engine.index(of: .linearizable)
         try await service.send(.PUT, "/bucket?notification", body: Self.document(second, first))
-        #expect(try rules()[1] == begun && rules()[0].start.index == position)
+        let both = try await rules()
+        #expect(both[1] == begun && both[0].start.index == position && position > begun.start.index)
         #expect(try await service.send(.GET, "/bucket?notification").text.contains("<Id>\(begun.id)</Id><Queue>one</Queue>"))
 
         let (unknown, down) = (Self.queue("s3:ObjectAcl:Put", target: "three"), Self.queue("s3:ObjectAcl:Put", target: "down"))
@@ -149,8 +151,8 @@ struct NotificationConfigurationTests {
         }
         let skipping = ["x-amz-skip-destination-validation": "true"] as HTTPHeaders
         try await service.send(.PUT, "/bucket?notification", skipping, body: Self.document(down))
-        #expect(try rules().map(\.target) == ["down"])
+        #expect(try await rules().map(\.target) == ["down"])
         try await service.send(.PUT, "/bucket?notification", body: empty)
-        #expect(try rules().isEmpty)
+        #expect(try await rules().isEmpty)
     }
 }

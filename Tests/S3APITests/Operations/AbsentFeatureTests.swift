@@ -1,8 +1,9 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing
 
-@Suite("Questions about features that no bucket has")
+@Suite("Questions about features that no bucket has", .closingEngines)
 struct AbsentFeatureTests {
     @Test(
         "They are answered as by a bucket that does not use the feature",
@@ -58,7 +59,7 @@ struct AbsentFeatureTests {
     func bucket() async throws {
         let service = try await OperationsHarness()
         for route in S3Route.all {
-            guard case .absentFeature = route.operation else { continue }
+            guard route.routed.operation == .absentFeature else { continue }
             let rest = (route.level == .object ? "/key?" : "?") + route.subresource + (route.companion.map { "&\($0)=1" } ?? "")
             let missing = try await service.refusal(route.method, "/nothing" + rest)
             #expect(missing?.code == "NoSuchBucket", "\(route.method) \(rest)")

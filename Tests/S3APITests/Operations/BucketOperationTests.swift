@@ -1,8 +1,8 @@
+import Authorization
 import NIOHTTP1
-import S3API
 import Testing
 
-@Suite("Operations on buckets")
+@Suite("Operations on buckets", .closingEngines)
 struct BucketOperationTests {
     @Test("A bucket is made, found, located, listed and deleted")
     func life() async throws {

@@ -1,8 +1,8 @@
+import Authorization
 import NIOHTTP1
-import S3API
 import Testing
 
-@Suite("Bucket tagging")
+@Suite("Bucket tagging", .closingEngines)
 struct BucketTaggingTests {
     @Test("Tags are put, read, replaced and removed")
     func life() async throws {

@@ -1,10 +1,12 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
-import S3API
+import SharedOperations
 import Synchronization
 import Testing
+import TextFormats
 
-@Suite("CopyObject")
+@Suite("CopyObject", .closingEngines)
 struct CopyObjectTests {
     private func service(_ byteCount: Int = 5) async throws -> OperationsHarness {
         let service = try await OperationsHarness()
@@ -29,7 +31,7 @@ struct CopyObjectTests {
         #expect(reply.element("LastModified") != nil)
         #expect(copy.headers.first(name: "x-amz-meta-a") == "1" && copy.headers.first(name: "content-type") == "text/plain")
         #expect(!copy.headers.contains(name: "x-amz-storage-class"))
-        #expect(service.engine.bodyCount == (byteCount > 131_072 ? 2 : 0))
+        try await service.engine.expectBodies(byteCount > 131_072 ? 2 : 0)
     }
 
     @Test("A copy whose client has gone ends, and leaves nothing")
@@ -41,7 +43,7 @@ struct CopyObjectTests {
         }
         copy.cancel()
         #expect(try await copy.value?.code == "IncompleteBody")
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
         #expect(try await service.refusal(.GET, "/bucket/copy")?.code == "NoSuchKey")
     }
 
@@ -71,7 +73,7 @@ struct CopyObjectTests {
         #expect(after.body == before.body && after.headers["etag"] == before.headers["etag"])
         #expect(after.headers.first(name: "x-amz-meta-b") == "2" && !after.headers.contains(name: "x-amz-meta-a"))
         #expect(service.engine.state.withLock { $0.updatesInPlace } == 1)
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
     }
 
     @Test("A copy onto itself with versioning makes a version; an old version is restored without REPLACE")
@@ -129,7 +131,7 @@ struct CopyObjectTests {
         #expect(try await service.refusal(.PUT, "/bucket/copy", ["x-amz-copy-source": source])?.code == code)
         #expect(
             try await service.refusal(.PUT, "/theirs/copy", ["x-amz-copy-source": "/bucket/source"])?.code == "AccessDenied")
-        #expect(service.engine.bodyCount == 0)
+        try await service.engine.expectBodies(0)
     }
 
     @Test(

@@ -1,8 +1,9 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing
 
-@Suite("DeleteObjects")
+@Suite("DeleteObjects", .closingEngines)
 struct DeleteObjectsTests {
     private static func body(_ objects: [String], quiet: Bool = false) -> String {
         "<Delete>" + objects.map { "<Object>\($0)</Object>" }.joined() + (quiet ? "<Quiet>true</Quiet>" : "") + "</Delete>"

@@ -1,9 +1,9 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
-import S3API
 import Testing
 
-@Suite("GetObjectAttributes")
+@Suite("GetObjectAttributes", .closingEngines)
 struct GetObjectAttributesTests {
     private static let all = "ETag,Checksum,ObjectParts,StorageClass,ObjectSize"
     private static let target = "/bucket/key?attributes"

@@ -1,8 +1,9 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing
 
-@Suite("Listings")
+@Suite("Listings", .closingEngines)
 struct ListingTests {
     private static let namespace = "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 
@@ -154,7 +155,7 @@ struct ListingTests {
         #expect(
             all.text.contains(
                 "<DeleteMarker><Key>a</Key><VersionId>\(order[0])</VersionId><IsLatest>true</IsLatest>"
-                    + "<LastModified>2026-09-21T14:13:23.123Z</LastModified>"
+                    + "<LastModified>2026-09-21T14:13:24.123Z</LastModified>"
                     + "<Owner><ID>alice-id</ID><DisplayName>Alice</DisplayName></Owner></DeleteMarker>"))
         #expect(all.text.contains("<Version><Key>a</Key><VersionId>null</VersionId><IsLatest>false</IsLatest>"))
         var seen: [String] = []

@@ -1,9 +1,11 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
 import Testing
 
-@Suite("Multipart uploads")
+@Suite("Multipart uploads", .closingEngines)
 struct MultipartTests {
     private func start(_ service: OperationsHarness, _ headers: HTTPHeaders = [:]) async throws -> String {
         let reply = try await service.send(.POST, "/bucket/key?uploads", headers)
@@ -69,9 +71,9 @@ struct MultipartTests {
         let target = "/bucket/key?uploadId=\(upload)"
         let bytes = [UInt8](repeating: 1, count: 200_000)
         try await service.send(.PUT, target + "&partNumber=1", body: .streamed(PieceStream(bytes, pieceByteCount: 9_999)))
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
         #expect(try await service.send(.DELETE, target).status == 204)
-        #expect(service.engine.bodyCount == 0)
+        try await service.engine.expectBodies(0)
         for method in [HTTPMethod.DELETE, .GET] {
             #expect(try await service.refusal(method, target)?.code == "NoSuchUpload")
         }
@@ -110,7 +112,7 @@ struct MultipartTests {
             (
                 completion([
                     (1, "\"5d41402abc4b2a76b9719d911017c592\""), (1, "\"5d41402abc4b2a76b9719d911017c592\""),
-                ]), "EntityTooSmall"
+                ]), "InvalidPartOrder"
             ),
         ])
     func completions(body: String, code: String) async throws {

@@ -1,10 +1,13 @@
-import Metadata
+import Authorization
+import FileAccess
+import FileAccessTestKit
+import MetadataState
 import NIOHTTP1
-import S3API
+import SharedOperations
 import Synchronization
 import Testing
 
-@Suite("Writing, reading and deleting objects")
+@Suite("Writing, reading and deleting objects", .closingEngines)
 struct ObjectOperationTests {
     static let versioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
@@ -113,14 +116,14 @@ struct ObjectOperationTests {
         let bytes = (0..<sizeAndBodies.0).map { UInt8(truncatingIfNeeded: $0 &* 31) }
         try await service.send(
             .PUT, "/bucket/key", body: .streamed(PieceStream(bytes, pieceByteCount: 50_000, declares: declares)))
-        #expect(service.engine.bodyCount == sizeAndBodies.1)
+        try await service.engine.expectBodies(sizeAndBodies.1)
         try await service.send(.PUT, "/bucket/same", body: OperationsHarness.collected(bytes))
-        #expect(service.engine.bodyCount == 2 * sizeAndBodies.1)
+        try await service.engine.expectBodies(2 * sizeAndBodies.1)
         let got = try await service.send(.GET, "/bucket/key")
         #expect(got.body == bytes)
         #expect(try await service.send(.HEAD, "/bucket/same").headers["etag"] == got.headers["etag"])
         try await service.send(.PUT, "/bucket/key", body: "small")
-        #expect(service.engine.bodyCount == sizeAndBodies.1)
+        try await service.engine.expectBodies(sizeAndBodies.1)
     }
 
     @Test(
@@ -130,19 +133,23 @@ struct ObjectOperationTests {
         let failure = S3Error("BadDigest", .badRequest, "")
         let stream = PieceStream([UInt8](repeating: 7, count: byteCount), pieceByteCount: 9_999, failure: failure)
         await #expect(throws: failure) { try await service.send(.PUT, "/bucket/key", body: .streamed(stream)) }
-        #expect(service.engine.bodyCount == 0)
+        try await service.engine.expectBodies(0)
         #expect(try await service.refusal(.GET, "/bucket/key")?.code == "NoSuchKey")
     }
 
     @Test("A full disk is an error of its own and leaves nothing", arguments: [10, 1_000_000])
     func fullDisk(byteCount: Int) async throws {
         let service = try await OperationsHarness()
-        service.engine.state.withLock { $0.failure = MetadataError(.noSpace) }
+        if byteCount > VersionBody.inlineByteCountMax {
+            service.engine.disk.inject(.failure(.noSpace), atNext: "pwrite")
+        } else {
+            service.engine.disk.setAvailableByteCount(0)
+        }
         let stream = PieceStream([UInt8](repeating: 7, count: byteCount), pieceByteCount: 9_999)
         await #expect { try await service.send(.PUT, "/bucket/key", body: .streamed(stream)) } throws: {
             ($0 as? S3Error)?.status == .insufficientStorage
         }
-        #expect(service.engine.bodyCount == 0)
+        try await service.engine.expectBodies(0)
     }
 
     @Test("A large body to a bucket that is not there is refused before it is read")
@@ -159,14 +166,15 @@ struct ObjectOperationTests {
     func damage() async throws {
         let service = try await OperationsHarness()
         try await service.send(.PUT, "/bucket/key", body: OperationsHarness.collected([UInt8](repeating: 7, count: 1_000_000)))
-        service.engine.state.withLock { $0.damagedFrom = 500_000 }
-        await #expect(throws: MetadataError(.corruption)) { try await service.send(.GET, "/bucket/key") }
+        try service.engine.damageBody(at: 600_000)
+        let broken = await #expect(throws: EngineError.self) { try await service.send(.GET, "/bucket/key") }
+        #expect(broken?.code == .corruption)
         #expect(try await service.send(.GET, "/bucket/key", ["Range": "bytes=0-399999"]).body.count == 400_000)
-        let early = try await service.refusal(.GET, "/bucket/key", ["Range": "bytes=500000-"])
+        let early = try await service.refusal(.GET, "/bucket/key", ["Range": "bytes=600000-"])
         #expect(early?.code == "InternalError" && early?.status == .internalServerError)
         let copy = try await service.refusal(.PUT, "/bucket/copy", ["x-amz-copy-source": "/bucket/key"])
         #expect(copy?.code == "InternalError")
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
     }
 
     @Test("An object whose body has gone since it was looked up is looked up again", arguments: [true, false])

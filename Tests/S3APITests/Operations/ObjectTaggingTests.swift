@@ -1,10 +1,13 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
 import Synchronization
 import Testing
+import TextFormats
 
-@Suite("Object tagging")
+@Suite("Object tagging", .closingEngines)
 struct ObjectTaggingTests {
     static func document(_ tags: [(String, String)]) -> String {
         "<Tagging xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><TagSet>"

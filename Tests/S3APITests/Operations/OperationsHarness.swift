@@ -1,26 +1,30 @@
+import Authorization
 import Crypto
-import HTTPServer
-import Metadata
+import Engines
+import HTTP1Server
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Synchronization
 
-/// The operations over an engine in memory, driven by method and target as a client would, without signatures.
+/// The operations over the real engine in memory, driven by method and target as a client would, without signatures.
 struct OperationsHarness {
     static let alice = S3Identity(accessKey: "alice", owner: Owner(canonicalID: "alice-id", displayName: "Alice"))
     static let bob = S3Identity(accessKey: "bob", owner: Owner(canonicalID: "bob-id", displayName: "Bob"))
 
-    let engine = MemoryEngine()
-    let operations: S3Operations<MemoryEngine>
+    let engine: TestEngine
+    let operations: S3Operations<TestEngine>
 
     /// Starts with the bucket `bucket`, which is Alice's.
     init(region: String = "us-east-1", notificationTargets: (any NotificationTargets)? = nil) async throws {
+        engine = try TestEngine()
         operations = S3Operations(
             engine: engine, region: region, hashing: S3HashingPool(threads: .singleton),
             notificationTargets: notificationTargets)
-        try await engine.createBucket(CreateBucket(name: "bucket", owner: Self.alice.owner, location: ""))
+        try await engine.write(CreateBucket(name: "bucket", owner: Self.alice.owner, location: ""))
     }
 
     struct Reply {
@@ -53,16 +57,17 @@ struct OperationsHarness {
         as identity: S3Identity = alice
     ) async throws -> Reply {
         let parsed = try S3Target(parsing: target)
-        let operation = try S3Router.route(method: method, target: parsed, headers: headers)
+        let routed = try S3Router.route(method: method, target: parsed, headers: headers)
         // As `AdmittedRequest` leaves them.
         let rest = HTTPHeaders(headers.filter { !["host", "content-length"].contains($0.name.lowercased()) }.map { ($0, $1) })
         var request = S3Request(
-            operation: operation, method: method, bucket: parsed.bucket, key: parsed.key, query: parsed.query,
+            operation: routed.operation, method: method, bucket: parsed.bucket, key: parsed.key, query: parsed.query,
             host: headers.first(name: "host"), headers: rest, identity: identity, body: body, requestID: "0123456789ABCDEF",
             nowMilliseconds: 1_790_000_000_000, eventLoop: MultiThreadedEventLoopGroup.singleton.any())
+        request.missingName = routed.missingName
         // As the service does it. Without documents the caller must own the bucket, which the engine finds out.
-        let isDocumented = engine.state.withLock { $0.buckets[parsed.bucket]?.info.documents != nil }
-        if isDocumented { request.right = try await operations.access.right(of: request) }
+        let isDocumented = engine.bucketAtHand(parsed.bucket)?.documents != nil
+        if isDocumented { request.facts.right = try await operations.access.right(of: request.facts) }
         let response = try await operations.perform(request)
         let writer = CollectingWriter()
         var headers = HTTPHeaders(Array(response.headers))

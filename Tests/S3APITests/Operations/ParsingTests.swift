@@ -1,7 +1,10 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
 import Testing
+import TextFormats
 
 @Suite("What operations read from headers and parameters")
 struct ParsingTests {
@@ -46,43 +49,16 @@ struct ParsingTests {
     @Test(
         "The error says what is wrong with a bucket's name",
         arguments: [
-            ("ab", "must have 3 to 63 characters"), ("My-Bucket", "may only have lower-case letters, digits, hyphens and dots"),
-            ("my_bucket", "may only have lower-case letters, digits, hyphens and dots"),
+            ("ab", "must have 3 to 63 characters"),
+            ("My-Bucket", "may contain only lower-case letters, digits, hyphens and dots"),
+            ("my_bucket", "may contain only lower-case letters, digits, hyphens and dots"),
             ("bucket-", "must begin and end with a letter or a digit"),
             ("my..bucket", "must have a letter or a digit on both sides of each dot"),
-            ("10.0.0.1", "must not look like an IP address"), ("xn--bucket", "has a prefix or a suffix that is reserved"),
+            ("10.0.0.1", "must not look like an IP address"), ("xn--bucket", "has a reserved prefix or suffix"),
         ])
     func faultOfBucketName(name: String, fault: String) {
         let error = errorThrown { () throws(S3Error) in try BucketName.validate(name) }
         #expect(error?.message == "The specified bucket is not valid: its name \(fault).")
-    }
-
-    @Test(
-        "Dates of headers are read in every form that RFC 9110 names",
-        arguments: [
-            ("Sun, 06 Nov 1994 08:49:37 GMT", 784_111_777_000), ("Sunday, 06-Nov-94 08:49:37 GMT", 784_111_777_000),
-            ("Sun Nov  6 08:49:37 1994", 784_111_777_000), ("1994-11-06T08:49:37Z", 784_111_777_000),
-            ("1994-11-06T08:49:37.250Z", 784_111_777_250), ("1994-11-06T10:49:37+02:00", 784_111_777_000),
-            ("Thu, 29 Feb 2024 00:00:00 GMT", 1_709_164_800_000), ("Thu, 01 Jan 1970 00:00:00 GMT", 0),
-            ("Wed, 29 Feb 2023 00:00:00 GMT", nil), ("Sun, 06 Nov 1994 24:00:00 GMT", nil), ("yesterday", nil), ("", nil),
-            ("Sun, 06 Nov 1994 08:49:37 CET", nil), ("Sun, 06 Abc 1994 08:49:37 GMT", nil), ("1994-11-06", nil),
-            ("1994-11-06T08:49:37", nil), ("1994-11-06T08:49:37.Z", nil), ("1994-13-06T08:49:37Z", nil), ("-1", nil),
-        ] as [(String, UInt64?)])
-    func date(text: String, milliseconds: UInt64?) {
-        #expect(HTTPDate.milliseconds(text) == milliseconds)
-    }
-
-    @Test("Dates are written as headers and documents have them, and are read back")
-    func writtenDates() {
-        #expect(HTTPDate.text(milliseconds: 784_111_777_999) == "Sun, 06 Nov 1994 08:49:37 GMT")
-        #expect(ISODate.text(milliseconds: 1_795_499_050_000) == "2026-11-24T05:44:10.000Z")
-        #expect(HTTPDate.text(milliseconds: .max) == "Fri, 31 Dec 9999 23:59:59 GMT")
-        // Every day of two leap cycles, at a moment of its own.
-        for day in 0..<3000 as Range<UInt64> {
-            let moment = day * 86_400_000 * 9 + day * 1_001
-            #expect(ISODate.milliseconds(ISODate.text(milliseconds: moment)) == moment)
-            #expect(HTTPDate.milliseconds(HTTPDate.text(milliseconds: moment)) == moment / 1000 * 1000)
-        }
     }
 
     @Test(
@@ -93,8 +69,8 @@ struct ParsingTests {
             ("bucket//key", "/key", nil), ("/bucket/%2Fkey", "/key", nil), ("bucket/a%3FversionId=x", "a?versionId=x", nil),
             ("bucket/key?versionId=null", "key", .null), ("bucket/%C3%A4", "ä", nil),
             ("bucket/a/../b", "a/../b", nil), ("bucket%2Fkey", "key", nil),
-        ] as [(String, String, VersionID?)])
-    func copySource(header: String, key: String, version: VersionID?) throws {
+        ] as [(String, String, ObjectVersionID?)])
+    func copySource(header: String, key: String, version: ObjectVersionID?) throws {
         let source = try CopySource(header: header)
         #expect(source.bucket == "bucket")
         #expect(source.key == Array(key.utf8))
@@ -131,17 +107,17 @@ struct ParsingTests {
         arguments: [(0, 0), (1, 0), (1, 1), (0x0123_4567_89AB_CDEF, 0xFEDC_BA98), (.max, .max)] as [(UInt64, UInt32)])
     func identifiers(index: UInt64, offset: UInt32) throws {
         let position = CommitPosition(index: index, offset: offset)
-        let version = VersionID.version(position).text
+        let version = ObjectVersionID.version(position).text
         let upload = UploadID(position: position).text
-        #expect(VersionID(text: version) == .version(position))
+        #expect(ObjectVersionID(text: version) == .version(position))
         #expect(UploadID(text: upload) == UploadID(position: position))
         #expect(version.utf8.allSatisfy { PathEscape.encode([$0]).utf8.count == 1 })
-        #expect(VersionID(text: upload) == nil)
+        #expect(ObjectVersionID(text: upload) == nil)
         #expect(UploadID(text: version) == nil)
         for garbage in [
             version + "A", String(version.dropLast()), " " + version.dropFirst(), "Null", "", "mpu-", version + "=",
         ] {
-            #expect(VersionID(text: garbage) == nil)
+            #expect(ObjectVersionID(text: garbage) == nil)
             #expect(UploadID(text: "mpu-" + garbage) == nil)
         }
     }
@@ -157,14 +133,14 @@ struct ParsingTests {
             ("é41d8cd98f00b204e9800998ecf8427", false),
         ])
     func entityTag(text: String, isOurs: Bool) {
-        let tag = ETag(unquoted: text)
+        let tag = EntityTag(unquoted: text)
         #expect((tag != nil) == isOurs)
         if let tag { #expect(tag.quoted == "\"\(text)\"") }
     }
 
     @Test("A list of tags takes quotes, stars and weak tags as the header's comparison asks")
     func tagLists() throws {
-        let tag = try #require(ETag(unquoted: "d41d8cd98f00b204e9800998ecf8427e"))
+        let tag = try #require(EntityTag(unquoted: "d41d8cd98f00b204e9800998ecf8427e"))
         let quoted = tag.quoted
         #expect(ETagMatch.list(["*"], weak: false) == [.any])
         #expect(ETagMatch.list([quoted], weak: false) == [.tag(tag)])
@@ -225,7 +201,7 @@ struct ParsingTests {
             ([("If-Unmodified-Since", before), ("If-None-Match", tag)], .failed("If-Unmodified-Since")),
         ] as [([(String, String)], ReadConditions.Outcome)])
     func conditions(headers: [(String, String)], expected: ReadConditions.Outcome) throws {
-        let etag = try #require(ETag(unquoted: "d41d8cd98f00b204e9800998ecf8427e"))
+        let etag = try #require(EntityTag(unquoted: "d41d8cd98f00b204e9800998ecf8427e"))
         for prefix in ["", "x-amz-copy-source-"] {
             let named = HTTPHeaders(headers.map { (prefix + $0.0, $0.1) })
             let outcome = ReadConditions(named, prefix: prefix).evaluate(etag: etag, lastModifiedMilliseconds: 784_111_777_500)

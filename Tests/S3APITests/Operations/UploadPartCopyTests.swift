@@ -1,11 +1,13 @@
+import Authorization
 import Crypto
-import Metadata
+import MetadataState
 import NIOHTTP1
-import S3API
+import SharedOperations
 import Synchronization
 import Testing
+import TextFormats
 
-@Suite("UploadPartCopy")
+@Suite("UploadPartCopy", .closingEngines)
 struct UploadPartCopyTests {
     private static let upload = "/bucket/key?uploadId="
 
@@ -45,8 +47,8 @@ struct UploadPartCopyTests {
         #expect(listing.element("Size") == "\(range.count)" && listing.element("ETag") == reply.element("ETag"))
         #expect(listing.element("LastModified") == reply.element("LastModified"))
         // The source, and the part if it is large, too.
-        let expected = [byteCount, range.count].count { $0 > ObjectBody.inlineByteCountMax }
-        #expect(service.engine.bodyCount == expected)
+        let expected = [byteCount, range.count].count { $0 > VersionBody.inlineByteCountMax }
+        try await service.engine.expectBodies(expected)
         let completion =
             "<CompleteMultipartUpload><Part><PartNumber>2</PartNumber><ETag>\(reply.element("ETag") ?? "")</ETag></Part>"
             + "</CompleteMultipartUpload>"
@@ -124,7 +126,7 @@ struct UploadPartCopyTests {
             let error = try await service.refusal(.PUT, target + "&partNumber=1", headers)
             #expect(error?.code == "EntityTooLarge")
         }
-        #expect(service.engine.bodyCount == 0)
+        try await service.engine.expectBodies(0)
     }
 
     @Test(
@@ -162,7 +164,7 @@ struct UploadPartCopyTests {
         let gone = try await service.refusal(
             .PUT, "/bucket/key?uploadId=mpu-AAAAAAAAAAAAAAAA&partNumber=1", ["x-amz-copy-source": "/bucket/source"])
         #expect(gone?.code == "NoSuchUpload")
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
     }
 
     @Test("A version is copied, and the answer says which")
@@ -186,10 +188,10 @@ struct UploadPartCopyTests {
     @Test("Damage of the source on the way leaves neither a part nor a body")
     func damage() async throws {
         let (service, _, target) = try await start(2_000_000)
-        service.engine.state.withLock { $0.damagedFrom = 1_000_000 }
+        try service.engine.damageBody(at: 1_000_000)
         let error = try await service.refusal(.PUT, target + "&partNumber=1", ["x-amz-copy-source": "/bucket/source"])
         #expect(error?.code == "InternalError")
-        #expect(service.engine.bodyCount == 1)
+        try await service.engine.expectBodies(1)
         let parts = try await service.send(.GET, target).text
         #expect(!parts.contains("<Part>"))
     }

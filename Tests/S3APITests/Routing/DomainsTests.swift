@@ -1,3 +1,4 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing
@@ -69,6 +70,6 @@ struct DomainsTests {
         ] as [(HTTPMethod, String, S3Operation)])
     func routes(method: HTTPMethod, target: String, operation: S3Operation) throws {
         let parsed = try S3Target(parsing: target, host: "bucket.localhost", domains: Self.domains)
-        #expect(try S3Router.route(method: method, target: parsed, headers: [:]) == operation)
+        #expect(try S3Router.route(method: method, target: parsed, headers: [:]).operation == operation)
     }
 }

@@ -1,10 +1,12 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing
 
 @Suite("Method, path, query and headers decide the operation")
 struct RouterTests {
-    private func route(_ method: HTTPMethod, _ target: String, _ headers: HTTPHeaders = [:]) -> Result<S3Operation, S3Error> {
+    private func route(_ method: HTTPMethod, _ target: String, _ headers: HTTPHeaders = [:]) -> Result<RoutedOperation, S3Error>
+    {
         Result { () throws(S3Error) in
             try S3Router.route(method: method, target: S3Target(parsing: target), headers: headers)
         }
@@ -28,8 +30,8 @@ struct RouterTests {
             (.GET, "/b/k?response-content-type=a", .getObject), (.HEAD, "/b/k", .headObject),
             (.GET, "/b/k?attributes&versionId=null", .getObjectAttributes),
             (.GET, "/b/k?tagging", .getObjectTagging), (.PUT, "/b/k?tagging&versionId=null", .putObjectTagging),
-            (.DELETE, "/b/k?future", .notImplemented("UnknownSubresource")), (.GET, "/b/k?1234", .getObject),
-            (.PUT, "/b/k?future=&name=a", .notImplemented("UnknownSubresource")), (.PUT, "/b/k?x-amz-meta-a=", .putObject),
+            (.GET, "/b/k?1234", .getObject),
+            (.PUT, "/b/k?x-amz-meta-a=", .putObject),
             (.DELETE, "/b/k?tagging=", .deleteObjectTagging),
             (.DELETE, "/b/k", .deleteObject), (.DELETE, "/b/k?versionId=x", .deleteObject),
             (.POST, "/b/k?uploads", .createMultipartUpload), (.PUT, "/b/k?uploadId=u&partNumber=1", .uploadPart),
@@ -37,15 +39,17 @@ struct RouterTests {
             (.DELETE, "/b/k?uploadId=u", .abortMultipartUpload), (.GET, "/b/k?uploadId=u&max-parts=3", .listParts),
         ] as [(HTTPMethod, String, S3Operation)])
     func operations(_ method: HTTPMethod, _ target: String, _ expected: S3Operation) throws {
-        #expect(try route(method, target).get() == expected)
+        #expect(try route(method, target).get() == RoutedOperation(expected))
+        #expect(try expected.row.route?.level == S3Router.level(of: S3Target(parsing: target)))
+        #expect(expected.row.route?.method.rawValue == method.rawValue)
     }
 
     @Test("Headers tell a copy from an upload")
     func copies() throws {
         let headers: HTTPHeaders = ["x-amz-copy-source": "/b/k"]
-        #expect(try route(.PUT, "/b/k", headers).get() == .copyObject)
-        #expect(try route(.PUT, "/b/k?uploadId=u&partNumber=1", headers).get() == .uploadPartCopy)
-        #expect(try route(.POST, "/b", ["Content-Type": "multipart/form-data; boundary=x"]).get() == .postObject)
+        #expect(try route(.PUT, "/b/k", headers).get().operation == .copyObject)
+        #expect(try route(.PUT, "/b/k?uploadId=u&partNumber=1", headers).get().operation == .uploadPartCopy)
+        #expect(try route(.POST, "/b", ["Content-Type": "multipart/form-data; boundary=x"]).get().operation == .postObject)
         #expect(
             try route(.POST, "/WriteGetObjectResponse", ["x-amz-request-route": "r"]).get()
                 == .notImplemented("WriteGetObjectResponse"))
@@ -57,7 +61,8 @@ struct RouterTests {
             (.PUT, "/b?lifecycle", "PutBucketLifecycleConfiguration"), (.GET, "/b/k?torrent", "GetObjectTorrent"),
             (.POST, "/b/k?select&select-type=2", "SelectObjectContent"), (.POST, "/b/k?restore", "RestoreObject"),
             (.PUT, "/b?intelligent-tiering&id=1", "PutBucketIntelligentTieringConfiguration"),
-            (.GET, "/b?session", "CreateSession"),
+            (.GET, "/b?session", "CreateSession"), (.DELETE, "/b/k?future", "UnknownSubresource"),
+            (.PUT, "/b/k?future=&name=a", "UnknownSubresource"),
         ] as [(HTTPMethod, String, String)])
     func notImplemented(_ method: HTTPMethod, _ target: String, _ name: String) throws {
         #expect(try route(method, target).get() == .notImplemented(name))
@@ -75,7 +80,7 @@ struct RouterTests {
             (.GET, "/b?requestPayment", "GetBucketRequestPayment"), (.PUT, "/b?accelerate", "PutBucketAccelerateConfiguration"),
         ] as [(HTTPMethod, String, String)])
     func absentFeature(_ method: HTTPMethod, _ target: String, _ name: String) throws {
-        #expect(try route(method, target).get() == .absentFeature(name))
+        #expect(try route(method, target).get() == RoutedOperation(.absentFeature, missingName: name))
     }
 
     @Test(
@@ -132,7 +137,7 @@ struct RouterTests {
                 case .object: "/b/k"
                 }
             let target = "\(path)?\(row.subresource)=1" + (row.companion.map { "&\($0)=1" } ?? "")
-            #expect(try route(row.method, target).get() == row.operation, "\(row.method) \(target)")
+            #expect(try route(row.method, target).get() == row.routed, "\(row.method) \(target)")
         }
     }
 }

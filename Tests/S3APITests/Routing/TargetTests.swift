@@ -1,3 +1,4 @@
+import Authorization
 import S3API
 import Testing
 

@@ -1,3 +1,4 @@
+import Authorization
 import Foundation
 import S3API
 import Testing
@@ -19,30 +20,30 @@ struct CompatibilityDocumentTests {
 
     @Test("Every operation that there is, and no other")
     func implemented() throws {
-        #expect(try table(under: "Operations that there are") == S3Operation.implemented.map(\.name))
+        #expect(try table(under: "Supported operations") == S3Operation.implemented.map(\.name))
     }
 
     @Test("Every operation of a feature that no bucket has, and no other")
     func absent() throws {
         let routed = S3Route.all.compactMap { route in
-            if case .absentFeature(let name) = route.operation { name } else { nil }
+            route.routed.operation == .absentFeature ? route.routed.missingName : nil
         }
         #expect(routed.sorted() == AbsentFeature.all.keys.sorted())
-        #expect(try table(under: "Operations of features that no bucket has") == routed.sorted())
+        #expect(try table(under: "Operations for unsupported features") == routed.sorted())
     }
 
     @Test("Every operation that is missing, and no other")
     func missing() throws {
         let routed = S3Route.all.compactMap { route in
-            if case .notImplemented(let name) = route.operation { name } else { nil }
+            route.routed.operation == .notImplemented ? route.routed.missingName : nil
         }
         let expected = Set(routed).union(S3Route.notImplementedOtherwise).sorted()
-        #expect(try table(under: "Operations that are missing") == expected)
+        #expect(try table(under: "Unimplemented operations") == expected)
     }
 
     @Test("No operation is both")
     func disjoint() throws {
-        let missing = Set(try table(under: "Operations that are missing"))
+        let missing = Set(try table(under: "Unimplemented operations"))
         #expect(missing.isDisjoint(with: S3Operation.implemented.map(\.name)))
         #expect(missing.isDisjoint(with: AbsentFeature.all.keys))
     }

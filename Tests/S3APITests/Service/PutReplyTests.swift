@@ -1,39 +1,44 @@
 import Crypto
-import HTTPServer
+import Engines
+import HTTP1Server
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Synchronization
 import Testing
+import TextFormats
 
 /// A client must not be able to tell whether its body was there before the handler ran, but for the time that takes. Each test
 /// does the same to two services, and one of them pulls the body while it arrives.
-@Suite("Writes of small objects without a task")
+@Suite("Writes of small objects without a task", .closingEngines)
 struct PutReplyTests {
     enum Kind: Equatable {
         case now, promised, later
     }
 
     private static let hashing = S3HashingPool(threads: .singleton)
-    private let collected = MemoryEngine()
-    private let streamed = MemoryEngine()
-    private let collectedService: S3Service<MemoryEngine>
-    private let streamedService: S3Service<MemoryEngine>
+    private let collected: TestEngine
+    private let streamed: TestEngine
+    private let collectedService: S3Service<TestEngine>
+    private let streamedService: S3Service<TestEngine>
 
     init() async throws {
+        collected = try TestEngine()
+        streamed = try TestEngine()
         collectedService = Self.service(collected)
         streamedService = Self.service(streamed)
         for engine in [collected, streamed] {
-            try await engine.createBucket(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
+            try await engine.write(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
             let other = Owner(canonicalID: "other", displayName: "Other")
-            try await engine.createBucket(CreateBucket(name: "theirs", owner: other, location: ""))
+            try await engine.write(CreateBucket(name: "theirs", owner: other, location: ""))
         }
     }
 
-    private static func service(_ engine: MemoryEngine) -> S3Service<MemoryEngine> {
+    private static func service(_ engine: TestEngine) -> S3Service<TestEngine> {
         S3Service(
             engine: engine,
             configuration: S3ServiceConfiguration(
@@ -86,7 +91,7 @@ struct PutReplyTests {
         return (kind, await reply.response)
     }
 
-    private func objects(_ engine: MemoryEngine) async throws -> [ObjectInfo] {
+    private func objects(_ engine: TestEngine) async throws -> [ObjectInfo] {
         let bucket = BucketReference(name: "bucket", requiredOwner: nil)
         var found: [ObjectInfo] = []
         for object in try await engine.listObjects(ListObjects(bucket: bucket)).objects {
@@ -169,8 +174,8 @@ struct PutReplyTests {
     func refused() async throws {
         #expect(try await put(try signed("/missing/key", "hello")) == (.promised, 404))
         #expect(try await put(try signed("/theirs/key", "hello")) == (.promised, 403))
-        for code in [MetadataError.Code.noSpace, .unknownOutcome, .timeout, .unavailable] {
-            for engine in [collected, streamed] { engine.state.withLock { $0.failure = MetadataError(code, "a test") } }
+        for code in [EngineError.Code.noSpace, .unknownOutcome, .timeout, .unavailable] {
+            for engine in [collected, streamed] { engine.state.withLock { $0.failure = EngineError(code, "a test") } }
             let (kind, status) = try await put(try signed("/bucket/key", "hello"))
             #expect(kind == .promised)
             #expect(status >= 500)
@@ -192,7 +197,7 @@ struct PutReplyTests {
     @Test("A versioned bucket names the version")
     func versioned() async throws {
         for engine in [collected, streamed] {
-            try await engine.setBucketVersioning(
+            try await engine.write(
                 SetBucketVersioning(bucket: BucketReference(name: "bucket", requiredOwner: nil), versioning: .enabled))
         }
         for _ in 0..<3 { #expect(try await put(try signed("/bucket/key", "hello")) == (.promised, 200)) }

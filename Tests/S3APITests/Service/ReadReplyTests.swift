@@ -1,22 +1,24 @@
-import HTTPServer
+import Engines
+import HTTP1Server
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Synchronization
 import Testing
 
 /// A client must not be able to tell whether the engine had to wait, nor whether the client was seen before, but for the time
 /// that takes.
-@Suite("Reads are answered at once where nothing has to wait")
+@Suite("Reads are answered at once where nothing has to wait", .closingEngines)
 struct ReadReplyTests {
     private static let hashing = S3HashingPool(threads: .singleton)
-    private let engine = MemoryEngine()
-    private let service: S3Service<MemoryEngine>
+    private let engine: TestEngine
+    private let service: S3Service<TestEngine>
 
-    private static func service(_ engine: MemoryEngine) -> S3Service<MemoryEngine> {
+    private static func service(_ engine: TestEngine) -> S3Service<TestEngine> {
         S3Service(
             engine: engine,
             configuration: S3ServiceConfiguration(
@@ -25,18 +27,19 @@ struct ReadReplyTests {
     }
 
     init() async throws {
+        engine = try TestEngine()
         service = Self.service(engine)
-        try await engine.createBucket(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
+        try await engine.write(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
         let other = Owner(canonicalID: "other", displayName: "Other")
-        try await engine.createBucket(CreateBucket(name: "theirs", owner: other, location: ""))
+        try await engine.write(CreateBucket(name: "theirs", owner: other, location: ""))
         for (bucket, owner) in [("bucket", TestSigner.owner), ("theirs", other)] {
             for key in ["a/key", "a~b_c-d.e", "with space"] {
-                _ = try await engine.putObject(
+                _ = try await engine.write(
                     PutObject(
                         bucket: BucketReference(name: bucket, requiredOwner: nil), key: try ObjectKey(Array(key.utf8)),
-                        body: .inline(ByteBuffer(string: "the bytes of \(key)")), etag: ETag(high: 1, low: 2),
+                        body: .inline(ByteBuffer(string: "the bytes of \(key)")), etag: EntityTag(high: 1, low: 2),
                         checksum: ObjectChecksum(algorithm: .crc32, kind: .fullObject, digest: [1, 2, 3, 4]),
-                        attributes: ObjectAttributes(
+                        attributes: StoredAttributes(
                             contentType: "text/plain", userMetadata: [MetadataField(name: "colour", value: "blue")]),
                         owner: owner, conditions: WriteConditions()))
             }

@@ -1,22 +1,25 @@
-import HTTPServer
+import Engines
+import HTTP1Server
 import LogTestKit
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Testing
 
-@Suite("Who shows a wrong key or signature is named in the log")
+@Suite("Who shows a wrong key or signature is named in the log", .closingEngines)
 struct RefusalLogTests {
     private static let pool = NIOThreadPool(numberOfThreads: 1)
 
     private let log = RecordedLog()
-    private let engine = MemoryEngine()
-    private let service: S3Service<MemoryEngine>
+    private let engine: TestEngine
+    private let service: S3Service<TestEngine>
 
-    init() {
+    init() throws {
+        engine = try TestEngine()
         Self.pool.start()
         let log = log
         service = S3Service(
@@ -64,7 +67,7 @@ struct RefusalLogTests {
 
     @Test("Who may not do something is named, too, with what it was")
     func denials() async throws {
-        try await engine.createBucket(
+        try await engine.write(
             CreateBucket(name: "bucket", owner: Owner(canonicalID: "other", displayName: "Other"), location: ""))
         for signer in [TestSigner(), nil, TestSigner()] { _ = try await ask(signer, from: "10.0.0.1") }
         let denials = log.lines.filter { $0.hasPrefix("S3 access denied") }

@@ -1,4 +1,4 @@
-import HTTPServer
+import HTTP1Server
 import NIOCore
 import NIOHTTP1
 import S3API

@@ -1,20 +1,31 @@
-import HTTPServer
+import Authorization
+import Engines
+import HTTP1Server
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Testing
 
-@Suite("The service's front")
+@Suite("The service's front", .closingEngines)
 struct ServiceTests {
     private static let pool = NIOThreadPool(numberOfThreads: 1)
 
-    private func service(_ error: MetadataError = MetadataError(.unavailable)) -> S3Service<UnavailableEngine> {
+    /// Closed, so that it fails whatever reaches it with `.unavailable`.
+    private let closed: TestEngine
+
+    init() async throws {
+        closed = try TestEngine()
+        await closed.real.close()
+    }
+
+    private func service(_ engine: TestEngine? = nil) -> S3Service<TestEngine> {
         Self.pool.start()
         return S3Service(
-            engine: UnavailableEngine(error: error),
+            engine: engine ?? closed,
             configuration: S3ServiceConfiguration(
                 credentials: TestSigner.credentials, hostID: "node-1", clock: { TestSigner.nowMilliseconds }),
             hashing: S3HashingPool(threads: Self.pool), logger: Logger(label: "test"))
@@ -22,11 +33,11 @@ struct ServiceTests {
 
     private func respond(
         _ method: HTTPMethod, _ target: String, _ headers: HTTPHeaders, body: [UInt8] = [],
-        error: MetadataError = MetadataError(.unavailable)
+        by engine: TestEngine? = nil
     ) async -> HTTPResponse {
         var headers = headers
         if !body.isEmpty { headers.add(name: "Content-Length", value: "\(body.count)") }
-        return await service(error).respond(
+        return await service(engine).respond(
             to: HTTPRequest(
                 method: method, target: target, headers: headers, body: .collected(ByteBuffer(bytes: body)),
                 remoteAddress: nil, isSecure: false, eventLoop: MultiThreadedEventLoopGroup.singleton.any()))
@@ -39,8 +50,10 @@ struct ServiceTests {
 
     @Test("An error is a document with code, message, resource and request id, which the headers repeat")
     func errorDocument() async throws {
+        let engine = try TestEngine()
+        try await engine.write(CreateBucket(name: "bucket", owner: TestSigner.owner, location: ""))
         let response = await respond(
-            .GET, "/bucket/a%20key?versionId=1", ["Host": "h"], error: MetadataError(.accessDenied))
+            .GET, "/bucket/a%20key?versionId=1", ["Host": "h"], by: engine)
         #expect(response.status == .forbidden)
         let requestID = try #require(response.headers.first(name: "x-amz-request-id"))
         #expect(requestID.utf8.count == 16 && requestID.allSatisfy { $0.isHexDigit && !$0.isLowercase })
@@ -78,11 +91,11 @@ struct ServiceTests {
     }
 
     @Test("A form needs a body, a preflight a bucket that exists, and neither a signature")
-    func unsigned() async {
+    func unsigned() async throws {
         let form = await respond(.POST, "/bucket", ["Host": "h", "Content-Type": "multipart/form-data; boundary=x"])
         #expect(form.status == .badRequest && text(form).contains("MalformedPOSTRequest"))
         let preflight = await respond(
-            .OPTIONS, "/bucket/key", ["Host": "h", "Origin": "https://example.com"], error: MetadataError(.noSuchBucket))
+            .OPTIONS, "/bucket/key", ["Host": "h", "Origin": "https://example.com"], by: try TestEngine())
         #expect(preflight.status == .notFound && text(preflight).contains("NoSuchBucket"))
     }
 
@@ -134,7 +147,7 @@ struct ServiceTests {
         let response = await respond(.GET, "/bucket?location", headers)
         #expect(response.status == .serviceUnavailable)
         #expect(response.headers.first(name: "Retry-After") == "1")
-        let missing = await respond(.GET, "/bucket?location", headers, error: MetadataError(.noSuchBucket))
+        let missing = await respond(.GET, "/bucket?location", headers, by: try TestEngine())
         #expect(missing.status == .notFound)
         #expect(text(missing).contains("<Code>NoSuchBucket</Code>"))
         #expect(text(missing).contains("<BucketName>bucket</BucketName>"))
@@ -188,9 +201,9 @@ struct MetadataErrorMappingTests {
             (.unavailable, 503, "ServiceUnavailable"), (.unknownOutcome, 500, "InternalError"),
             (.staleRead, 503, "ServiceUnavailable"), (.timeout, 503, "SlowDown"),
             (.unknownTimeout, 503, "SlowDown"), (.notImplemented, 501, "NotImplemented"),
-        ] as [(MetadataError.Code, UInt, String)])
-    func code(_ code: MetadataError.Code, _ status: UInt, _ name: String) {
-        let error = S3Error(MetadataError(code), bucket: "b", key: [UInt8](repeating: 1, count: 1025))
+        ] as [(EngineError.Code, UInt, String)])
+    func code(_ code: EngineError.Code, _ status: UInt, _ name: String) {
+        let error = S3Error(EngineError(code), bucket: "b", key: [UInt8](repeating: 1, count: 1025))
         #expect(error.code == name)
         #expect(error.status.code == status)
         #expect(error.headers.contains { $0.name == "Retry-After" } == (status == 503))
@@ -198,19 +211,19 @@ struct MetadataErrorMappingTests {
 
     @Test("What broke inside is for the log, not for the client")
     func secrecy() {
-        for code in [MetadataError.Code.corruption, .ioError, .noSpace, .unavailable, .unknownOutcome] {
-            let error = S3Error(MetadataError(code, "/data/metadata/kv/000017.sst is damaged"))
+        for code in [EngineError.Code.corruption, .ioError, .noSpace, .unavailable, .unknownOutcome] {
+            let error = S3Error(EngineError(code, "/data/metadata/kv/000017.sst is damaged"))
             #expect(!error.message.contains("sst") && error.details.isEmpty)
         }
     }
 
     @Test("A delete marker says what it is and since when")
     func deleteMarker() {
-        let error = S3Error(MetadataError(.deleteMarker, deleteMarker: .null, lastModifiedMilliseconds: 1_369_353_600_999))
+        let error = S3Error(EngineError(.deleteMarker, deleteMarker: .null, lastModifiedMilliseconds: 1_369_353_600_999))
         #expect(error.headers.contains(.init("x-amz-delete-marker", "true")))
         #expect(error.headers.contains(.init("Last-Modified", "Fri, 24 May 2013 00:00:00 GMT")))
         #expect(error.headers.contains(.init("Allow", "DELETE")))
-        let hidden = S3Error(MetadataError(.noSuchKey, deleteMarker: .null))
+        let hidden = S3Error(EngineError(.noSuchKey, deleteMarker: .null))
         #expect(hidden.headers == [.init("x-amz-delete-marker", "true")])
     }
 }

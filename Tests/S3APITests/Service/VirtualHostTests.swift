@@ -1,20 +1,23 @@
-import HTTPServer
+import Engines
+import HTTP1Server
 import Logging
-import Metadata
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import S3API
+import SharedOperations
 import Synchronization
 import Testing
 
-@Suite("Requests to the hosts of buckets")
+@Suite("Requests to the hosts of buckets", .closingEngines)
 struct VirtualHostTests {
     private static let hashing = S3HashingPool(threads: .singleton)
-    private let engine = MemoryEngine()
-    private let service: S3Service<MemoryEngine>
+    private let engine: TestEngine
+    private let service: S3Service<TestEngine>
 
     init() async throws {
+        engine = try TestEngine()
         var configuration = S3ServiceConfiguration(
             credentials: TestSigner.credentials, hostID: "node-1", clock: { TestSigner.nowMilliseconds })
         configuration.domains = S3Domains(["s3.example.com"])
@@ -22,7 +25,7 @@ struct VirtualHostTests {
             engine: engine, configuration: configuration, hashing: Self.hashing,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         for name in ["bucket", "with.dots"] {
-            try await engine.createBucket(CreateBucket(name: name, owner: TestSigner.owner, location: ""))
+            try await engine.write(CreateBucket(name: name, owner: TestSigner.owner, location: ""))
         }
     }
 

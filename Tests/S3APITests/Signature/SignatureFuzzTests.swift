@@ -1,3 +1,4 @@
+import Authorization
 import NIOHTTP1
 import RandomTestKit
 import S3API

@@ -1,3 +1,4 @@
+import Authorization
 import NIOHTTP1
 import S3API
 import Testing

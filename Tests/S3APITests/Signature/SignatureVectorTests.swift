@@ -1,4 +1,5 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOHTTP1
 import S3API
 import Testing

@@ -1,7 +1,10 @@
+import Authorization
 import Crypto
-import Metadata
+import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
+import TextFormats
 
 /// Signs requests as a client does. What it shares with the verifier (the canonical form) is pinned by the vectors of AWS.
 struct TestSigner {

@@ -1,5 +1,5 @@
-import S3API
 import Testing
+import TextFormats
 
 @Suite("Timestamps of signatures")
 struct TimestampTests {

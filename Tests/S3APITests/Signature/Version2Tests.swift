@@ -1,7 +1,9 @@
+import Authorization
 import Crypto
 import NIOHTTP1
 import S3API
 import Testing
+import TextFormats
 
 @Suite("Signature Version 2")
 struct Version2Tests {

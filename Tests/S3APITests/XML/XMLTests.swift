@@ -1,7 +1,9 @@
-import Metadata
+import Authorization
+import MetadataState
 import NIOCore
 import S3API
 import Testing
+import TextFormats
 
 @Suite("XML documents")
 struct XMLTests {
@@ -14,7 +16,7 @@ struct XMLTests {
         document.element("Flag", true)
         document.element("Date", milliseconds: 1_795_499_050_007)
         document.open("ETag")
-        document.etag(ETag(high: 0xd41d_8cd9_8f00_b204, low: 0xe980_0998_ecf8_427e, partCount: 120))
+        document.etag(EntityTag(high: 0xd41d_8cd9_8f00_b204, low: 0xe980_0998_ecf8_427e, partCount: 120))
         document.close("ETag")
         let expected =
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Root xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
@@ -22,17 +24,6 @@ struct XMLTests {
             + "<Number>18446744073709551615</Number><Zero>0</Zero><Flag>true</Flag><Date>2026-11-24T05:44:10.007Z</Date>"
             + "<ETag>&quot;d41d8cd98f00b204e9800998ecf8427e-120&quot;</ETag></Root>"
         #expect(String(buffer: document.finish(root: "Root")) == expected)
-    }
-
-    @Test(
-        "encoding-type=url escapes as AWS does",
-        arguments: [
-            ("test_file(3).png", "test_file%283%29.png"), ("a b+c", "a+b%2Bc"), ("a/b", "a/b"), ("~*-_.", "%7E*-_."),
-            ("ä", "%C3%A4"), ("\u{0}\n", "%00%0A"), ("😀", "%F0%9F%98%80"), ("100%", "100%25"), ("", ""),
-            ("&<>\"'", "%26%3C%3E%22%27"),
-        ])
-    func urlEscapes(key: String, expected: String) {
-        #expect(URLEscape.encode(Array(key.utf8)) == expected)
     }
 
     @Test("A key of any text survives writing and reading")

@@ -1,1 +1,0 @@
-../../../Sources/Metadata/Reading/RawSpan+Comparing.swift

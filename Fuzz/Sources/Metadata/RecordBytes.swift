@@ -1,1 +1,0 @@
-../../../Sources/Metadata/Records/RecordBytes.swift

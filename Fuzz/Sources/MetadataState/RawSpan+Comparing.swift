@@ -1,0 +1,1 @@
+../../../Sources/Storage/MetadataState/Reading/RawSpan+Comparing.swift

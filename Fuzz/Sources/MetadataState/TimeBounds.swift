@@ -1,0 +1,1 @@
+../../../Sources/Storage/MetadataState/TimeBounds.swift

@@ -1,1 +1,0 @@
-../../../Sources/ObjectDataStore/ObjectDataStoreError.swift

@@ -1,1 +1,0 @@
-../../../Sources/S3API/Body/Base64.swift

@@ -1,1 +1,0 @@
-../../../Sources/S3API/Operations/S3Error+Codes.swift

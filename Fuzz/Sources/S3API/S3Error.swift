@@ -1,1 +1,0 @@
-../../../Sources/S3API/S3Error.swift

@@ -1,1 +1,0 @@
-../../../Sources/S3API/Service/S3Request+Moment.swift

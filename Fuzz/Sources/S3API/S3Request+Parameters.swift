@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/S3API/Operations/S3Request+Parameters.swift

@@ -1,1 +1,0 @@
-../../../Sources/S3API/Identity/WebIdentityVerifier.swift

@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/SharedOperations/TagSet.swift

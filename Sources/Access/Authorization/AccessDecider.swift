@@ -1,0 +1,258 @@
+import AccessPolicy
+package import Engines
+package import MetadataState
+import Synchronization
+
+/// Decides who may do what in a bucket, by the newest state that this node has.
+///
+/// The operation checks that the state in which it takes effect has the same documents (`BucketReference.documents`), so that a node that is
+/// behind admits nobody by an old policy. A refusal is confirmed against a linearizable state before it is given, so that a new policy holds
+/// on every node at once, too.
+package final class AccessDecider<Engine: ObjectEngine>: Sendable {
+    package let engine: Engine
+    package let credentials: S3CredentialStore
+    private let region: String
+    private let documents = DocumentCache()
+
+    /// - Parameter credentials: where callers are looked up again whose rights have changed.
+    package init(engine: Engine, credentials: S3CredentialStore, region: String) {
+        self.region = region
+        self.engine = engine
+        self.credentials = credentials
+    }
+
+    /// - Returns: nil: it has to be waited for. `right(of:)` does that.
+    package func rightAtHand(of request: ClientRequest) -> BucketRight? {
+        if request.expectedOwner != nil { return nil }
+        // A public access block must be the newest, and it is rare.
+        if request.opensToOthers { return nil }
+        // Whether a root user is the bucket's owner, the operation finds out. Others write no entry of the log for that.
+        let isRoot = request.identity.isRoot
+        var own: BucketRight? { isRoot ? BucketRight(bucketOwner: request.identity.owner) : nil }
+        if request.bucket.isEmpty || request.operation == .createBucket { return own }
+        guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
+        guard let rules = bucket.documents.map({ documents[$0, engine.stateID] }) ?? BucketRules(region: region) else {
+            return nil
+        }
+        // The public access block of the owner's account is an access record, too.
+        let isBlockable = rules.mayAdmitEveryone && request.identity.owner.canonicalID != bucket.owner.canonicalID
+        let access = request.identity.recorded?.version ?? (isBlockable ? engine.accessRecords.version : nil)
+        return right(of: request, to: bucket, by: rules, access: access)
+    }
+
+    /// Nil: there is none.
+    /// - Parameter rules: without the block of the owner's account.
+    private func right(
+        of request: ClientRequest, to bucket: BucketInfo, by rules: BucketRules, access: CommitPosition? = nil
+    ) -> BucketRight? {
+        var right = BucketRight(
+            documents: bucket.documents, access: access, bucketOwner: bucket.owner, ownership: rules.ownership)
+        let rules = withAccountBlock(rules, of: bucket.owner)
+        right.refusesPublicACLs = rules.publicAccessBlock.contains(.blockPublicACLs)
+        switch rules.decide(request, to: bucket.name, of: bucket.owner) {
+        case .refused: return nil
+        case .admitted: break
+        // Whoever forgets to ask for the object's word must not admit everybody.
+        case .dependsOnObject where !request.operation.has(.asksObject) && !request.takesBucketTags: return nil
+        case .dependsOnObject: right.dependsOnObject = true
+        }
+        return right
+    }
+
+    /// - Throws: `AccessDenied`, `NoSuchBucket`, what the engine throws.
+    package func right(of request: ClientRequest) async throws(S3Error) -> BucketRight {
+        if request.bucket.isEmpty || request.operation == .createBucket { return try await rightToService(of: request) }
+        try BucketName.validate(request.bucket)
+        let bucket = try await request.answering { () async throws(EngineError) in
+            try await engine.getBucket(BucketReference(name: request.bucket, requiredOwner: nil), read: .linearizable)
+        }
+        try Self.check(bucket.owner, expectedBy: request)
+        if bucket.documents == nil, bucket.owner.canonicalID != request.identity.owner.canonicalID { throw .accessDenied() }
+        let rules = try await request.answering { () async throws(EngineError) in try await self.rules(of: bucket) }
+        guard let right = right(of: try renewed(request), to: bucket, by: rules) else { throw .accessDenied() }
+        return right
+    }
+
+    /// Decides what only the object can tell: by its owner, its access control list, its tags. Each operation that reads or
+    /// changes an object that is there asks this before it answers; `ObjectOperations.objectInfo` does. A refusal needs no
+    /// confirmation: the object was read from the newest state, which has the documents of the right.
+    /// - Parameter newTags: that the object is to get from the request's document.
+    /// - Throws: `AccessDenied`.
+    package func check(_ object: ObjectInfo, for request: ClientRequest, newTags: [ResourceTag]? = nil) throws(S3Error) {
+        guard let right = request.right, right.dependsOnObject else { return }
+        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        let found = FoundObject(info: object, newTags: newTags)
+        guard rules.decide(request, to: request.bucket, of: right.bucketOwner, object: found) == .admitted else {
+            throw .accessDenied()
+        }
+    }
+
+    /// Whether the caller of a request that was admitted for something else has `s3:GetObjectTagging` for a key of the same bucket.
+    /// - Parameter object: nil: it is not known. Where it would have the last word, only the root user of the bucket's owner may.
+    package func mayReadTags(of key: [UInt8], _ object: ObjectInfo?, by request: ClientRequest) throws(S3Error) -> Bool {
+        guard let right = request.right, request.isDecidedByPolicies else { return true }
+        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        var tagging = request
+        (tagging.operation, tagging.key) = (.getObjectTagging, key)
+        switch rules.decide(tagging, to: request.bucket, of: right.bucketOwner, object: object.map { FoundObject(info: $0) }) {
+        case .admitted: return true
+        case .refused: return false
+        case .dependsOnObject:
+            return request.identity.isRoot && request.identity.owner.canonicalID == right.bucketOwner.canonicalID
+        }
+    }
+
+    /// What admitted the caller, with the block of the owner's account. Nil: others have taken its place in memory.
+    package func rulesAtHand(of right: BucketRight) -> BucketRules? {
+        (right.documents.map { documents[$0, engine.stateID] } ?? BucketRules(region: region)).map {
+            withAccountBlock($0, of: right.bucketOwner)
+        }
+    }
+
+    private func withAccountBlock(_ rules: BucketRules, of owner: Owner) -> BucketRules {
+        guard rules.mayAdmitEveryone, let block = engine.accessRecords.publicAccessBlock(of: owner) else { return rules }
+        var rules = rules
+        rules.publicAccessBlock.formUnion(block)
+        return rules
+    }
+
+    /// Repeats what is refused because users or policies were changed meanwhile. Others may do that all the time.
+    package func repeating<Value>(
+        _ request: ClientRequest, _ body: (ClientRequest) async throws(S3Error) -> Value
+    ) async throws(S3Error) -> Value {
+        try await repeating(request, decidedAgain: decidedAgain, body)
+    }
+
+    /// As the other, for what rests on more than one right.
+    package func repeating<Subject, Value>(
+        _ subject: Subject, decidedAgain: (Subject) async throws(S3Error) -> Subject,
+        _ body: (Subject) async throws(S3Error) -> Value
+    ) async throws(S3Error) -> Value {
+        var subject = subject
+        for _ in 0..<Self.repetitionCountMax {
+            do throws(S3Error) { return try await body(subject) } catch {
+                guard error == .accessChanged else { throw error }
+                subject = try await decidedAgain(subject)
+            }
+        }
+        return try await body(subject)
+    }
+
+    private static var repetitionCountMax: Int { 64 }
+
+    /// By the newest state. The operation finds out whether that has changed since.
+    package func decidedAgain(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
+        try await engine.awaitNewest()
+        // First the version, then the decision: if the operation finds that version, nothing has changed since.
+        let version = engine.accessRecords.version
+        // What the operation decides itself, it decides by the same policies.
+        var request = try renewed(request)
+        var right = try await right(of: request)
+        if request.identity.recorded != nil || right.documents != nil { right.access = version }
+        request.admit(right)
+        return request
+    }
+
+    /// The right to list the account's buckets, to make one, and to the account's public access block.
+    private func rightToService(of request: ClientRequest) async throws(S3Error) -> BucketRight {
+        let owner = request.identity.owner
+        if request.identity.isRoot { return BucketRight(bucketOwner: owner) }
+        try await engine.awaitNewest()
+        let name = request.bucket.isEmpty ? "*" : request.bucket
+        let admission = BucketRules(region: region).decide(try renewed(request), to: name, of: owner)
+        guard admission == .admitted || admission == .dependsOnObject && request.takesBucketTags else { throw .accessDenied() }
+        var right = BucketRight(bucketOwner: owner)
+        right.dependsOnObject = admission == .dependsOnObject
+        return right
+    }
+
+    /// With the caller as the newest access records have them.
+    package func renewed(_ request: ClientRequest) throws(S3Error) -> ClientRequest {
+        guard let recorded = request.identity.recorded else { return request }
+        var request = request
+        request.identity.recorded = try credentials.recorded?.renewed(
+            recorded, accessKey: request.identity.accessKey, nowMilliseconds: request.nowMilliseconds)
+        return request
+    }
+
+    /// The request with its right. Without a quorum, the right can only be found at hand.
+    package func admitted(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
+        var request = request
+        if let right = rightAtHand(of: request) { request.admit(right) } else { request.admit(try await right(of: request)) }
+        return request
+    }
+
+    /// For an operation that may take longer than the access records stay as they are.
+    package func decide(_ request: ClientRequest) async throws(S3Error) -> BucketRight {
+        if let right = rightAtHand(of: request), right.access == nil { return right }
+        return try await right(of: request)
+    }
+
+    private static func check(_ owner: Owner, expectedBy request: ClientRequest) throws(S3Error) {
+        guard let expected = request.expectedOwner else { return }
+        guard expected == owner.canonicalID || expected == AccountID(of: owner).text else { throw .accessDenied() }
+    }
+
+    /// What decides about each of the objects that a request names; nil: the caller is the root user, and the bucket has no documents.
+    package func rules(for request: ClientRequest) async throws(S3Error) -> (rules: BucketRules, bucket: BucketInfo)? {
+        guard request.isDecidedByPolicies else { return nil }
+        let bucket = try request.bucketReference()
+        return try await request.answering { () async throws(EngineError) in
+            let info = try await engine.getBucket(bucket, read: .linearizable)
+            return (withAccountBlock(try await self.rules(of: info), of: info.owner), info)
+        }
+    }
+
+    /// Who may not list a bucket does not learn which keys it lacks, either.
+    package func hidingMissingKeys(_ error: S3Error, from request: ClientRequest) -> S3Error {
+        let isAbsence =
+            ["NoSuchKey", "NoSuchVersion"].contains(error.code)
+            || error.headers.contains { $0.name == "x-amz-delete-marker" }
+        guard isAbsence, let right = request.right, request.isDecidedByPolicies,
+            let rules = rulesAtHand(of: right)
+        else { return error }
+        func mayList(prefix: String?) -> Bool {
+            rules.admits(request.listing(.listObjects, prefix: prefix), .listBucket, in: request.bucket, of: right.bucketOwner)
+        }
+        if mayList(prefix: nil) { return error }
+        // A listing with the key as its prefix tells as much, but nothing of versions or of the past. A copy misses another key than its own.
+        guard error.code == "NoSuchKey", request.versionText == nil, request.moment == nil,
+            ![.copyObject, .uploadPartCopy, .renameObject].contains(request.operation),
+            mayList(prefix: String(decoding: request.key, as: UTF8.self))
+        else { return .accessDenied() }
+        var plain = error
+        plain.headers = []
+        return plain
+    }
+
+    /// What the documents say that the bucket had in that state, without the block of the owner's account.
+    /// - Throws: `.accessChanged` where it has others by now.
+    package func rules(of bucket: BucketInfo) async throws(EngineError) -> BucketRules {
+        guard let position = bucket.documents else { return BucketRules(region: region) }
+        // Before the documents are read: of a state that comes in between nothing is kept under this number that could be found again.
+        let stateID = engine.stateID
+        if let rules = documents[position, stateID] { return rules }
+        let stored = try await engine.getBucketDocuments(
+            BucketReference(name: bucket.name, documents: position), read: .eventual)
+        let rules = try BucketRules(stored, of: bucket, region: region)
+        documents[position, stateID] = rules
+        return rules
+    }
+}
+
+/// Documents of buckets, ready to be asked. They are found by where in the log they were written: what is there never changes in one state.
+private final class DocumentCache: Sendable {
+    private static let countMax = 1024
+    private let entries = Mutex<(stateID: UInt64, rules: [CommitPosition: BucketRules])>((0, [:]))
+
+    /// - Parameter stateID: `ObjectEngine.stateID`.
+    subscript(position: CommitPosition, stateID: UInt64) -> BucketRules? {
+        get { entries.withLock { $0.stateID == stateID ? $0.rules[position] : nil } }
+        set {
+            entries.withLock { entries in
+                if entries.stateID != stateID || entries.rules.count >= Self.countMax { entries = (stateID, [:]) }
+                entries.rules[position] = newValue
+            }
+        }
+    }
+}

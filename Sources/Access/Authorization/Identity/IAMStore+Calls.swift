@@ -1,0 +1,105 @@
+package import AccessPolicy
+import Engines
+package import IAM
+import MetadataState
+import TextFormats
+
+/// A call of IAM or STS by somebody who is known.
+package struct IAMCall: Sendable {
+    package var action: String
+    package var parameters: [(name: String, value: String)]
+    package var identity: S3Identity
+    package var nowMilliseconds: UInt64
+    /// What conditions ask of the connection.
+    package var context: @Sendable (ContextKey) -> ContextValue?
+
+    package init(
+        _ action: String, _ parameters: [(name: String, value: String)], identity: S3Identity, nowMilliseconds: UInt64,
+        context: @escaping @Sendable (ContextKey) -> ContextValue? = { _ in nil }
+    ) {
+        self.action = action
+        self.parameters = parameters
+        self.identity = identity
+        self.nowMilliseconds = nowMilliseconds
+        self.context = context
+    }
+}
+
+extension IAMStore {
+    /// Accounts besides the root one leave so much of the room for all access records: without it their users could not even be disabled.
+    private static var reservedByteCount: Int { AccessLimits.byteCountMax / 8 }
+
+    /// Performs the call on the newest state of the cluster. When it returns, what it changed holds on every node.
+    package func perform(_ call: IAMCall) async throws(IAMError) -> IAMValue {
+        let webIdentity = try await webIdentity(of: call)
+        return try await changing { records throws(IAMError) in try outcome(of: call, by: webIdentity, on: records) }
+    }
+
+    /// Nil: the call needs none, or nobody here verifies one.
+    private func webIdentity(of call: IAMCall) async throws(IAMError) -> WebIdentity? {
+        guard call.action == "AssumeRoleWithWebIdentity", let webIdentities,
+            let token = call.parameters.first(where: { $0.name == "WebIdentityToken" })?.value
+        else { return nil }
+        return try await webIdentities.identity(token: token, nowMilliseconds: call.nowMilliseconds)
+    }
+
+    private func outcome(
+        of call: IAMCall, by webIdentity: WebIdentity?, on records: AccessRecords
+    ) throws(IAMError) -> (IAMValue, [AccessChange]) {
+        let caller = try answering { () throws(S3Error) in
+            try self.caller(call.identity, nowMilliseconds: call.nowMilliseconds)
+        }
+        // Most actions seal nothing, and work without a master key.
+        var sealing: Result<SealingKey, S3Error>?
+        let seal = { (bytes: [UInt8], context: String) -> [UInt8] in
+            let key = sealing ?? Result { () throws(S3Error) in try self.sealer.keyToSeal(in: records) }
+            sealing = key
+            return (try? key.get()).map { SecretSealer.seal(bytes, with: $0.key, boundTo: context) } ?? []
+        }
+        var request = IAMRequest(
+            call.action, call.parameters, caller: caller, millisecondsSince1970: Int(call.nowMilliseconds),
+            randomBytes: { count in (0..<count).map { _ in UInt8.random(in: .min ... .max) } },
+            seal: { secret, accessKeyID in seal(Array(secret.utf8), accessKeyID) },
+            sessionToken: { session in Base64.encode(seal(session.encode(), SecretSealer.sessionContext)) })
+        request.configuredAccount = { [accounts] in accounts.configuredAccount(accessKey: $0) }
+        request.canStoreWiderPolicies = engine.canStore(.widerPolicies)
+        request.issuers = webIdentities?.issuers ?? []
+        request.context = call.context
+        request.webIdentity = webIdentity
+        if let account = accounts.rootAccount { request = try directory(records).withImpliedRole(request, of: account) }
+        let outcome = try directory(records).perform(request)
+        var changes = outcome.changes.map { AccessChange(key: $0.key, value: $0.value) }
+        if let sealing, let change = try answering({ () throws(S3Error) in try sealing.get() }).change {
+            changes.append(change)
+        }
+        if caller.principal.account != accounts.rootAccount, changes.contains(where: { $0.value != nil }),
+            records.byteCount > AccessLimits.byteCountMax - Self.reservedByteCount
+        {
+            throw IAMError("LimitExceeded", 409, "The storage limit for users, keys and policies has been reached.")
+        }
+        return (outcome.answer, changes)
+    }
+
+    /// As the newest records have them.
+    private func caller(_ identity: S3Identity, nowMilliseconds: UInt64) throws(S3Error) -> Caller {
+        if identity.isAnonymous { return .anonymous }
+        guard let recorded = identity.recorded else {
+            return .root(account: AccountID(of: identity.owner).text, canonicalID: identity.owner.canonicalID)
+        }
+        return try renewed(recorded, accessKey: identity.accessKey, nowMilliseconds: nowMilliseconds).caller
+    }
+
+    private func answering<Value>(_ body: () throws(S3Error) -> Value) throws(IAMError) -> Value {
+        do throws(S3Error) { return try body() } catch { throw IAMError(error) }
+    }
+}
+
+extension IAMError {
+    package static let masterKeyMissing = IAMError(S3Error.masterKeyMissing)
+
+    package init(_ error: S3Error) {
+        // IAM has a name of its own for what S3 calls `InvalidAccessKeyId`.
+        self = error.isUnknownCredential ? .invalidToken : IAMError(error.code, Int(error.status.code), error.message)
+        cause = error.cause
+    }
+}

@@ -1,0 +1,104 @@
+import IAM
+package import MetadataState
+
+/// An access key with its secret and who stands behind it.
+package struct S3Credential: Sendable {
+    package var accessKey: String
+    package var secretKey: String
+    package var owner: Owner
+    /// Nil: the root user of an account, by a key of the configuration.
+    var recorded: RecordedCaller?
+
+    package init(accessKey: String, secretKey: String, owner: Owner) {
+        self.accessKey = accessKey
+        self.secretKey = secretKey
+        self.owner = owner
+    }
+}
+
+/// Who signs with a key or a session that the replicated state knows, and what they may do there.
+package final class RecordedCaller: Sendable {
+    let caller: Caller
+    /// By which the request was verified.
+    let secretKey: String
+    /// Of the access records in which that is so.
+    let version: CommitPosition
+    /// Of a session.
+    let token: String?
+    /// In seconds since 1970; nil: never.
+    let expiresAt: Int?
+
+    init(_ caller: Caller, secretKey: String, version: CommitPosition, token: String?, expiresAt: Int?) {
+        self.caller = caller
+        self.secretKey = secretKey
+        self.version = version
+        self.token = token
+        self.expiresAt = expiresAt
+    }
+}
+
+extension RecordedCaller: Hashable {
+    package static func == (left: RecordedCaller, right: RecordedCaller) -> Bool { left === right }
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}
+
+/// Where credentials are looked up that are not in the configuration.
+package protocol RecordedCredentials: Sendable {
+    /// In the newest state that this node has. - Returns: nil: the key is not there, is not active, or has expired.
+    /// - Throws: what is wrong with the token.
+    func credential(accessKey: String, token: String?, nowMilliseconds: UInt64) throws(S3Error) -> S3Credential?
+}
+
+extension RecordedCredentials {
+    /// The caller of a request that was verified before, in the newest state that this node has.
+    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`, also if the access key was made anew with another secret.
+    func renewed(
+        _ recorded: RecordedCaller, accessKey: String, nowMilliseconds: UInt64
+    ) throws(S3Error) -> RecordedCaller {
+        let credential = try credential(accessKey: accessKey, token: recorded.token, nowMilliseconds: nowMilliseconds)
+        guard let renewed = credential?.recorded, renewed.secretKey == recorded.secretKey else {
+            throw recorded.token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid
+        }
+        return renewed
+    }
+}
+
+/// All credentials that the service accepts.
+package struct S3CredentialStore: Sendable {
+    private let credentials: [String: S3Credential]
+    /// The owners of the accounts, by number.
+    let owners: [String: Owner]
+    /// The account of the operator: that of the first credential.
+    let rootAccount: String?
+    package var recorded: (any RecordedCredentials)?
+
+    /// - Parameter credentials: those of the configuration; of two with the same access key the first counts.
+    package init(_ credentials: [S3Credential]) {
+        self.credentials = Dictionary(credentials.map { ($0.accessKey, $0) }, uniquingKeysWith: { first, _ in first })
+        rootAccount = credentials.first.map { AccountID(of: $0.owner).text }
+        owners = Dictionary(
+            credentials.map { (AccountID(of: $0.owner).text, $0.owner) }, uniquingKeysWith: { first, _ in first })
+    }
+
+    /// Nil: no account has that canonical id.
+    package func owner(canonicalID: String) -> Owner? {
+        let owner = owners[AccountID(of: Owner(canonicalID: canonicalID, displayName: "")).text]
+        return owner?.canonicalID == canonicalID ? owner : nil
+    }
+
+    /// The account whose key of the configuration it is.
+    func configuredAccount(accessKey: String) -> String? {
+        credentials[accessKey].map { AccountID(of: $0.owner).text }
+    }
+
+    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`.
+    package func credential(
+        accessKey: String, token: String? = nil, nowMilliseconds: UInt64
+    ) throws(S3Error) -> S3Credential {
+        if token == nil, let credential = credentials[accessKey] { return credential }
+        if let credential = try recorded?.credential(accessKey: accessKey, token: token, nowMilliseconds: nowMilliseconds) {
+            return credential
+        }
+        throw token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid
+    }
+}

@@ -1,0 +1,42 @@
+package import AccessPolicy
+import IAM
+package import MetadataState
+
+/// Who made a request, once its signature has been verified.
+package struct S3Identity: Sendable, Hashable {
+    package var accessKey: String
+    package var owner: Owner
+    /// By Signature Version 2, which policies may refuse.
+    package var isVersion2: Bool
+    /// With a key or a session that the replicated state knows; nil: the root user of an account, or nobody.
+    var recorded: RecordedCaller?
+
+    package init(accessKey: String, owner: Owner, isVersion2: Bool = false) {
+        self.accessKey = accessKey
+        self.owner = owner
+        self.isVersion2 = isVersion2
+    }
+
+    package init(_ credential: S3Credential, isVersion2: Bool = false) {
+        self.init(accessKey: credential.accessKey, owner: credential.owner, isVersion2: isVersion2)
+        recorded = credential.recorded
+    }
+
+    /// Who signs nothing. The canonical id is the one that S3 has for all of them.
+    package static let anonymous = S3Identity(
+        accessKey: "", owner: Owner(canonicalID: "65a011a29cdf8ec533ec3d1ccaae921c", displayName: "anonymous"))
+
+    package var isAnonymous: Bool { accessKey.isEmpty }
+    /// Of an account of the configuration, which may do all in it.
+    package var isRoot: Bool { if case nil = recorded { !isAnonymous } else { false } }
+
+    /// For the change feed: the id of a user or a session, or the account's canonical id.
+    var actor: String { recorded?.caller.principal.userID ?? owner.canonicalID }
+
+    /// As policies see the caller.
+    package var principal: Principal {
+        if let recorded { return recorded.caller.principal }
+        if isAnonymous { return .anonymous }
+        return Caller.root(account: AccountID(of: owner).text, canonicalID: owner.canonicalID).principal
+    }
+}

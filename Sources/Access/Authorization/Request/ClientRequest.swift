@@ -1,0 +1,115 @@
+package import AccessPolicy
+package import MetadataState
+package import NIOCore
+
+/// Who asks for what: all that a decision can depend on, whichever protocol the request came by.
+///
+/// Values that policies can compare are kept as the client wrote them. The operation checks them after the decision, so a
+/// caller who is refused learns nothing else.
+package struct ClientRequest: Sendable {
+    package var operation: S3Operation
+    /// Empty for service-level operations.
+    package var bucket: String
+    /// Empty for service- and bucket-level operations. Not yet checked for length or UTF-8.
+    package var key: [UInt8]
+    package var identity: S3Identity
+    package var origin: RequestOrigin
+    /// Milliseconds UTC at the request's arrival.
+    package var nowMilliseconds: UInt64
+    /// What the caller's right to use the bucket rests on; nil: on owning it.
+    package var right: BucketRight?
+    /// What reads of this request ask of the state.
+    package var read = ReadOptions.linearizable
+    /// When its write is answered.
+    package var write = WriteConsistency.strong
+    /// What it reads is as it was then; nil: as it is.
+    package var moment: Moment?
+    /// The ids of the version and of the multipart upload that it names.
+    package var versionText, uploadText: String?
+    /// The canonical id or the account number that the bucket's owner must have.
+    package var expectedOwner: String?
+    /// Lists of entity tags that the object must have, or must not have.
+    package var ifMatch: [String] = [], ifNoneMatch: [String] = []
+    /// Whether it has any other precondition on the object, such as a date.
+    package var hasOtherPreconditions = false
+    /// Whether it gives others access to what it creates. Giving access to the bucket's owner needs no right of its own.
+    package var grantsToOthers = false
+    /// The tags of the object that it creates, or nil if it does not mention tags.
+    package var objectTags: [ResourceTag]?
+    /// Those that it gives to its bucket, for conditions; nil: its document has not been read.
+    package var bucketTags: [ResourceTag]?
+    /// The keys of the bucket tags that it removes.
+    package var removedTagKeys: [String] = []
+    /// The rarer options, such as a listing's prefix or a canned ACL, by the condition key that asks for each.
+    package var options: [ContextKey.Name: String] = [:]
+
+    package init(
+        _ operation: S3Operation, bucket: String, key: [UInt8], by identity: S3Identity, from origin: RequestOrigin,
+        nowMilliseconds: UInt64
+    ) {
+        self.operation = operation
+        self.bucket = bucket
+        self.key = key
+        self.identity = identity
+        self.origin = origin
+        self.nowMilliseconds = nowMilliseconds
+    }
+
+    /// False: the caller is a root user, and the bucket has no documents.
+    package var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
+
+    /// Whoever is admitted by documents or access records is held to the newest ones, on a node that is cut off, too.
+    package mutating func admit(_ right: BucketRight) {
+        self.right = right
+        guard isDecidedByPolicies else { return }
+        read.consistency = .linearizable
+        write = .strong
+    }
+}
+
+/// How a request reached the server.
+package struct RequestOrigin: Sendable {
+    /// Where the caller's proof of identity was. Times are in seconds since 1970.
+    package enum Proof: Sendable {
+        case direct
+        case presignedURL(signedAt: Int64?)
+        case form(signedAt: Int64?)
+    }
+
+    package var address: SocketAddress?
+    /// The request came over TLS.
+    package var isSecure: Bool
+    package var tlsVersion, userAgent: String?
+    package var proof = Proof.direct
+    package var contentHash = ContentHash.unsigned
+
+    var isForm: Bool { if case .form = proof { true } else { false } }
+
+    package init(address: SocketAddress?, isSecure: Bool) { (self.address, self.isSecure) = (address, isSecure) }
+}
+
+/// What a request's right to use its bucket rests on.
+package struct BucketRight: Sendable, Hashable {
+    /// The bucket's documents that admit the caller; nil: the caller owns the bucket, which has none.
+    package var documents: CommitPosition?
+    /// The version of the access records that admit the caller; nil: they do not matter, or the caller was admitted by a state that was the
+    /// cluster's newest after the request had come.
+    package var access: CommitPosition?
+    /// Without `documents` this is the caller. Whether that is true, the operation finds out (`BucketReference.requiredOwner`).
+    package var bucketOwner: Owner
+    package var ownership: ObjectOwnership
+    /// The object's owner, access control list or tags have the last word (`AccessDecider.check`).
+    package var dependsOnObject = false
+    /// By a public access block of the bucket or of its owner's account.
+    package var refusesPublicACLs = false
+
+    package init(
+        documents: CommitPosition? = nil, access: CommitPosition? = nil, bucketOwner: Owner,
+        ownership: ObjectOwnership = .bucketOwnerEnforced
+    ) {
+        self.documents = documents
+        self.access = access
+        self.bucketOwner = bucketOwner
+        self.ownership = ownership
+    }
+}

@@ -1,0 +1,188 @@
+package import AccessPolicy
+import IAM
+package import MetadataState
+import NIOCore
+
+/// What a bucket's documents say.
+package struct BucketRules: Sendable {
+    private var policy: Policy?
+    private var isPublic = false
+    package var cors: CORSConfiguration?
+    var publicAccessBlock = PublicAccessBlock()
+    var ownership = ObjectOwnership.bucketOwnerEnforced
+    private var accessControlList = AccessControlList()
+    /// The number of the owner's account, which takes a hash; nil: it has not been worked out.
+    private var ownerAccount: String?
+
+    /// Of the service, and so of all its buckets.
+    private let region: String
+
+    init(region: String) { self.region = region }
+
+    /// - Throws: `.corruption` for documents that no request can have stored.
+    package init(_ documents: BucketDocuments, of bucket: BucketInfo, region: String) throws(EngineError) {
+        self.region = region
+        let policy = documents[.policy]
+        if !policy.isEmpty {
+            let policy = try BucketPolicy(stored: policy).compiled(for: bucket.name)
+            (self.policy, isPublic) = (policy, policy.isPublic)
+        }
+        do {
+            let cors = documents[.cors]
+            if !cors.isEmpty { self.cors = try CORSConfiguration(try XMLDocument.parse(ByteBuffer(bytes: cors))) }
+            let block = documents[.publicAccessBlock]
+            if !block.isEmpty { publicAccessBlock = try PublicAccessBlock(stored: block) }
+        } catch { throw EngineError(.corruption, "a bucket configuration cannot be read: \(error)") }
+        ownership = ObjectOwnership(documents)
+        ownerAccount = AccountID(of: bucket.owner).text
+        accessControlList = AccessControlList(stored: String(decoding: documents[.accessControlList], as: UTF8.self))
+    }
+}
+
+extension BucketRules {
+    /// Only then a public access block changes anything.
+    var mayAdmitEveryone: Bool { isPublic || ownership != .bucketOwnerEnforced }
+}
+
+/// What is decided about a request.
+enum Admission: Sendable {
+    case refused
+    case admitted
+    /// The object that it names has the last word, and is not known yet. Or the tags for a bucket have, and its document is
+    /// not read yet.
+    case dependsOnObject
+}
+
+/// The object that a request names, once it is found.
+struct FoundObject {
+    var info: ObjectInfo
+    /// That it is to get from the request's document.
+    var newTags: [ResourceTag]?
+}
+
+extension BucketRules {
+    /// - Parameters:
+    ///   - bucket: its name; `*`: all of the caller's.
+    ///   - owner: of the bucket.
+    ///   - object: nil: it is not known yet.
+    func decide(_ request: ClientRequest, to bucket: String, of owner: Owner, object: FoundObject? = nil) -> Admission {
+        var admission = Admission.admitted
+        for needed in request.neededActions {
+            switch decide(request, needed, key: request.key, in: bucket, of: owner, object: object) {
+            case .refused: return .refused
+            case .dependsOnObject: admission = .dependsOnObject
+            case .admitted: break
+            }
+        }
+        return admission
+    }
+
+    /// Whether all that the request needs is allowed, without a look at its object.
+    package func admits(_ request: ClientRequest, to bucket: String, of owner: Owner) -> Bool {
+        decide(request, to: bucket, of: owner) == .admitted
+    }
+
+    /// For an action on the bucket itself.
+    package func admits(_ request: ClientRequest, _ action: Action, in bucket: String, of owner: Owner) -> Bool {
+        decide(request, .bucket(action), key: [], in: bucket, of: owner, object: nil) == .admitted
+    }
+
+    private func decide(
+        _ request: ClientRequest, _ needed: NeededAction, key: [UInt8], in bucket: String, of owner: Owner, object: FoundObject?
+    ) -> Admission {
+        guard let outcome = outcome(request, needed, key: key, in: bucket, of: owner, object: object) else {
+            return .dependsOnObject
+        }
+        guard outcome == .allowed else { return .refused }
+        guard needed.action == .listenBucketNotification else { return .admitted }
+        // Events show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of this action of MinIO's.
+        let listing = request.listing(.listObjectsV2, prefix: request.options[.prefix])
+        let ofListing = self.outcome(listing, .bucket(.listBucket), key: [], in: bucket, of: owner, object: nil)
+        return ofListing == .explicitlyDenied ? .refused : .admitted
+    }
+
+    /// Nil: it depends on the object.
+    private func outcome(
+        _ request: ClientRequest, _ needed: NeededAction, key: [UInt8], in bucket: String, of owner: Owner, object: FoundObject?
+    ) -> Decision.Outcome? {
+        let action = needed.action
+        let principal = request.identity.principal
+        // The caller's account is known without a hash.
+        let isOwn = request.identity.owner.canonicalID == owner.canonicalID
+        let bucketAccount = ownerAccount ?? (isOwn ? principal.account : nil) ?? AccountID(of: owner).text
+        var policies = request.identity.recorded?.caller.policies ?? Policies()
+        if isPublic, publicAccessBlock.contains(.restrictPublicBuckets), principal.account != bucketAccount {
+            return .implicitlyDenied
+        }
+        policies.resource = policy
+        var resourceAccount = bucketAccount
+        if ownership != .bucketOwnerEnforced {
+            var list = accessControlList
+            if needed.resource == .newObject {
+                list = list.forNewObject
+            } else if action.isOfObjectOwner {
+                guard let object = object?.info else { return nil }
+                list = AccessControlList(stored: object.attributes.accessControlList)
+                resourceAccount = AccountID(of: object.owner).text
+                policies.isResourceForeign = object.owner.canonicalID != owner.canonicalID
+            }
+            if publicAccessBlock.contains(.ignorePublicACLs) { list = list.toAccounts }
+            policies.accessControlList = list
+        }
+        let resource = Request.arn(
+            bucket: bucket, key: needed.resource == .bucket ? nil : String(decoding: key, as: UTF8.self))
+        let asked = Request(principal: principal, action: action, resource: resource, resourceAccount: resourceAccount)
+        let isOnObject = needed.resource == .object && action.isOnExistingObject
+        var dependsOnObject = false
+        let decision = policies.decide(asked) { key in
+            guard key.name.hasValue(for: action) else { return nil }
+            switch key.name {
+            case .existingObjectTag where isOnObject:
+                if object == nil { dependsOnObject = true }
+                return object?.info.attributes.tags.value(of: key)
+            case .requestObjectTag, .requestObjectTagKeys:
+                guard request.operation == .putObjectTagging else {
+                    return request.operation.describesObject ? request.objectTags?.value(of: key) : nil
+                }
+                if object == nil { dependsOnObject = true }
+                return object?.newTags?.value(of: key)
+            case .tagKeys where action == .untagResource: return .list(request.removedTagKeys)
+            case .requestTag, .tagKeys:
+                guard request.takesBucketTags else { return nil }
+                if request.bucketTags == nil { dependsOnObject = true }
+                return request.bucketTags?.bucketValue(of: key)
+            default: return request.value(of: key, region: region)
+            }
+        }
+        return dependsOnObject ? nil : decision.outcome
+    }
+}
+
+extension AccessControlList {
+    /// What a bucket's list allows for an object that is being written: as on AWS, who may write it may also give it its list.
+    fileprivate var forNewObject: AccessControlList {
+        AccessControlList(
+            entries.filter { [.write, .fullControl].contains($0.permission) }.map { Entry(.writeACP, $0.grantee) })
+    }
+
+    /// Without what it gives to everybody.
+    fileprivate var toAccounts: AccessControlList {
+        AccessControlList(entries.filter { $0.grantee != .allUsers && $0.grantee != .authenticatedUsers })
+    }
+}
+
+extension [ResourceTag] {
+    /// Of a condition on tags.
+    fileprivate func value(of key: ContextKey) -> ContextValue? {
+        if key.name == .requestObjectTagKeys { return isEmpty ? nil : .list(map(\.key)) }
+        return first { $0.key == key.tag }.map { .text($0.value) }
+    }
+
+    /// The key of a condition is the same in any case, so several tags may answer it.
+    fileprivate func bucketValue(of key: ContextKey) -> ContextValue? {
+        if key.name == .tagKeys { return .list(map(\.key)) }
+        let wanted = key.tag?.lowercased()
+        let values = filter { $0.key.lowercased() == wanted }.map(\.value)
+        return values.count == 1 ? .text(values[0]) : .list(values)
+    }
+}

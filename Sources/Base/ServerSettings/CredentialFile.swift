@@ -1,0 +1,42 @@
+import SavedFiles
+import TextFormats
+
+/// A secret key or a token in a file of its own.
+package struct CredentialFile: Sendable {
+    package var path: String
+    package var secret: String
+
+    /// The token of administrators. Blocks on the file system.
+    ///
+    /// - Throws: why it is unusable; no part of the token.
+    package static func adminToken(_ path: String) throws(ValueProblem) -> CredentialFile {
+        try CredentialFile(path, what: "token", .adminToken)
+    }
+
+    /// As above for the secret key of an account.
+    static func secretKey(_ path: String) throws(ValueProblem) -> CredentialFile {
+        try CredentialFile(path, what: "secret key", .secretKey)
+    }
+
+    private init(_ path: String, what: String, _ type: ValueType<String>) throws(ValueProblem) {
+        self.path = path
+        let text = try Self.text(of: path).withoutSurroundingSpace
+        do throws(ValueProblem) { secret = try type.parse(RawScalar(text: text, isPlain: true)) } catch {
+            throw ValueProblem("'\(path)': the \(what) in it \(error.message)")
+        }
+    }
+
+    /// Of any file of secrets.
+    static func text(of path: String) throws(ValueProblem) -> String {
+        do { return try SavedFile(path, byteCountMax: 4096).text() } catch { throw ValueProblem("'\(path)' \(error)") }
+    }
+}
+
+extension ConfigurationSection {
+    /// Reads `secret_key` and `secret_key_file`, either of which will do.
+    func secretKey(isRequired: Bool = true) -> (key: Located<String>?, file: Located<CredentialFile>?) {
+        let key =
+            isRequired && !has("secret_key_file") ? required("secret_key", .secretKey) : optional("secret_key", .secretKey)
+        return (key, optional("secret_key_file", .file(CredentialFile.secretKey)))
+    }
+}

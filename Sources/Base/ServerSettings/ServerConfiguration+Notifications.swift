@@ -1,0 +1,65 @@
+package import Addresses
+
+extension ServerConfiguration {
+    /// Whom buckets can tell of changes of their objects.
+    package struct Notifications: Sendable, Equatable {
+        package struct Webhook: Sendable, Equatable {
+            package var name: String
+            package var url: ServiceURL
+            /// Nil: messages are not signed.
+            package var secret: String?
+            /// PEM, readable when the configuration was loaded; nil: the system's authorities.
+            package var authorityFile: String?
+            package var timeoutSeconds: Int
+        }
+
+        /// Each has a name of its own.
+        package var webhooks: [Webhook]
+    }
+}
+
+/// The `notifications` section as read, before the checks that need several keys at once.
+struct NotificationKeys {
+    private struct Webhook {
+        var name: Located<String>?
+        var url: Located<ServiceURL>?
+        var secret: Located<String>?
+        var secretFile: Located<CredentialFile>?
+        var authorityFile: Located<String>?
+        var timeoutSeconds: Int
+    }
+
+    private let webhooks: [Webhook]
+
+    init(reading section: ConfigurationSection) {
+        webhooks =
+            section.list("webhooks") { webhook in
+                Webhook(
+                    // The name is a part of an ARN.
+                    name: webhook.required("name", .shortName("name", called: "a name")), url: webhook.required("url", .url),
+                    secret: webhook.optional("secret", .secretKey),
+                    secretFile: webhook.optional("secret_file", .file(CredentialFile.secretKey)),
+                    authorityFile: webhook.optional("ca_file", .path),
+                    timeoutSeconds: webhook.value("timeout_seconds", .integer(1...300), default: 10).value)
+            }?.elements ?? []
+    }
+
+    /// After a reported problem some may be missing: the configuration is refused as a whole.
+    var value: ServerConfiguration.Notifications {
+        ServerConfiguration.Notifications(
+            webhooks: webhooks.compactMap { webhook in
+                guard let name = webhook.name, let url = webhook.url else { return nil }
+                return ServerConfiguration.Notifications.Webhook(
+                    name: name.value, url: url.value, secret: webhook.secretFile?.value.secret ?? webhook.secret?.value,
+                    authorityFile: webhook.authorityFile?.value, timeoutSeconds: webhook.timeoutSeconds)
+            })
+    }
+
+    func check(_ reader: ConfigurationReader) {
+        reader.checkUnique(webhooks.compactMap(\.name), what: "name")
+        for webhook in webhooks {
+            reader.checkOnce(webhook.secret, webhook.secretFile, what: "secret")
+            if let file = webhook.authorityFile { reader.checkReadable(file) }
+        }
+    }
+}

@@ -1,0 +1,38 @@
+package import Addresses
+
+extension ServerConfiguration {
+    /// The S3 server that still has objects of some buckets.
+    package struct ReadThrough: Sendable, Equatable {
+        package var url: ServiceURL
+        package var region: String
+        package var accessKey: String
+        package var secretKey: String
+        /// PEM; nil: the system's authorities.
+        package var authorityFile: String?
+        package var buckets: Set<String>
+
+        /// Nil: a problem was reported.
+        init?(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
+            let url = section.required("url", .s3Endpoint)
+            region = section.value("region", .region, default: "us-east-1").value
+            let accessKey = section.required("access_key", .accessKey)
+            let (secret, secretFile) = section.secretKey()
+            reader.checkOnce(secret, secretFile, what: "secret key")
+            let authority = section.optional("ca_file", .path)
+            if let authority { reader.checkReadable(authority) }
+            authorityFile = authority?.value
+            buckets = Set(section.values("buckets", .text("name")).map(\.value))
+            if buckets.isEmpty { reader.report(at: section.origin, key: "\(section.path).buckets", "must name a bucket") }
+            guard let url, let accessKey, let secretKey = secretFile?.value.secret ?? secret?.value else { return nil }
+            (self.url, self.accessKey, self.secretKey) = (url.value, accessKey.value, secretKey)
+        }
+    }
+}
+
+extension ValueType<ServiceURL> {
+    fileprivate static var s3Endpoint: Self {
+        Self("URL") { (raw) throws(ValueProblem) in
+            do throws(AddressProblem) { return try ServiceURL(s3Endpoint: raw.text) } catch { throw ValueProblem("\(error)") }
+        }
+    }
+}

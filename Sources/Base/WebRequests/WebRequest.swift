@@ -1,0 +1,79 @@
+package import Addresses
+import NIOCore
+package import NIOHTTP1
+package import NIOSSL
+package import NameLookup
+
+/// One small request to another service, by a connection of its own, so that it is never sent twice. Redirects are not followed.
+package struct WebRequest: Sendable {
+    private let origin: WebOrigin
+    private let target: String
+    /// Nil: POST if there is a body, else GET.
+    package var method: HTTPMethod?
+    /// Besides those that every request has.
+    package var headers: [(name: String, value: String)] = []
+    package var body: [UInt8]?
+    /// PEM: whose certificates to trust; nil: those that the system does. It is read for each request, so that a new file needs no
+    /// restart.
+    package var authorityFile: String?
+    /// In place of `authorityFile`.
+    package var tls: TLSConfiguration?
+    /// For all of it, from the look-up of the name to the last byte of the answer.
+    package var secondsMax: Int64 = 5
+    /// Of those, for a connection. Nil: all.
+    package var connectSecondsMax: Int64?
+    /// Of the answer's body.
+    package var byteCountMax = 256 << 10
+    package var lookups = NameLookups.system
+
+    package init(_ url: ServiceURL) { self.init(WebOrigin(url), target: url.target) }
+
+    /// - Parameter target: a path and its query.
+    package init(_ origin: WebOrigin, target: String) { (self.origin, self.target) = (origin, target) }
+
+    package struct Answer: Sendable {
+        package var status: Int
+        package var body: [UInt8]
+    }
+
+    package func send() async throws(WebFailure) -> Answer {
+        let exchange = try await begin()
+        let timer = exchange.startTimer()
+        defer { timer.cancel() }
+        let head = try await exchange.answer()
+        return Answer(status: Int(head.status.code), body: try await body(after: head, of: exchange))
+    }
+
+    /// For a request whose status says all: whatever becomes of the answer's body, it does not fail.
+    package func sendForStatus() async throws(WebFailure) -> Int {
+        let exchange = try await begin()
+        let head = try await exchange.answer()
+        // Servers log an error if the client hangs up before they have written their answer, so they get a moment.
+        let timer = exchange.startTimer(seconds: 1)
+        defer { timer.cancel() }
+        _ = try? await body(after: head, of: exchange)
+        return Int(head.status.code)
+    }
+
+    private func begin() async throws(WebFailure) -> WebClient.Exchange {
+        var tls = tls
+        if origin.isSecure, tls == nil { tls = try await WebClient.tlsConfiguration(authorityFile) }
+        let connector = Connector(origin, tls: tls, connectTime: .seconds(connectSecondsMax ?? secondsMax), lookups: lookups)
+        var fields: HTTPHeaders = ["Host": origin.hostHeader, "User-Agent": "rustfs-metadata", "Connection": "close"]
+        for (name, value) in headers { fields.add(name: name, value: value) }
+        let head = HTTPRequestHead(
+            version: .http1_1, method: method ?? (body == nil ? .GET : .POST), uri: target, headers: fields)
+        return try WebClient.Exchange(head, body: body.map { ByteBuffer(bytes: $0) }, connector: connector, seconds: secondsMax)
+    }
+
+    private func body(after head: HTTPResponseHead, of exchange: WebClient.Exchange) async throws(WebFailure) -> [UInt8] {
+        let tooLong = WebFailure(.other("its response is too long"), mayHaveArrived: true)
+        if let length = head.headers.first(name: "Content-Length").flatMap({ Int($0) }), length > byteCountMax { throw tooLong }
+        var all: [UInt8] = []
+        while let bytes = try await exchange.read() {
+            guard all.count + bytes.readableBytes <= byteCountMax else { throw tooLong }
+            all += bytes.readableBytesView
+        }
+        return all
+    }
+}

@@ -1,0 +1,143 @@
+import Crypto
+import NIOCore
+import NIOSSL
+import SavedFiles
+
+/// How peers prove to each other that they belong together, and keep what they say to themselves: by a secret that all nodes of
+/// the cluster know, or by certificates.
+///
+/// A dialler may have several ways to speak with a peer, which it tries in turn while the cluster goes over from one to another.
+/// An acceptor takes them all.
+package struct PeerTransportTLS: Sendable {
+    private let clients: [NIOSSLContext]
+    private let server: NIOSSLContext
+    /// Connections without any of this are taken too, and dialled where the peer speaks nothing else.
+    package var allowsPlain = false
+
+    /// How many ways there are for a dialler.
+    var wayCount: Int { clients.count + (allowsPlain ? 1 : 0) }
+
+    /// - Parameters:
+    ///   - host: a name, or an address: that is no server name (RFC 6066), and is compared with the certificate's addresses.
+    ///   - way: 0 is tried first.
+    /// - Returns: nil: plain.
+    func clientHandler(host: String, way: Int) throws -> NIOSSLClientHandler? {
+        guard way < clients.count else { return nil }
+        let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
+        return try NIOSSLClientHandler(context: clients[way], serverHostname: isAddress ? nil : host)
+    }
+
+    func serverHandler() -> NIOSSLServerHandler { NIOSSLServerHandler(context: server) }
+
+    /// What the end of a handshake says of the configuration; nil: nothing that the error does not. BoringSSL's errors have no
+    /// codes here.
+    static func meaning(of error: any Error) -> String? {
+        let text = "\(error)"
+        if text.contains("PSK_IDENTITY") { return "the two nodes have different secrets: compare metadata.replication.secret" }
+        if text.contains("WRONG_VERSION_NUMBER") { return "only one of the two nodes has a secret or certificates" }
+        return nil
+    }
+
+    /// - Parameter answer: the first bytes that an acceptor sends. An answer to a hello does not begin as an alert of TLS does
+    ///   (RFC 8446, 5.1).
+    static func isAlert(_ answer: ByteBuffer) -> Bool { answer.getInteger(at: answer.readerIndex, as: UInt8.self) == 21 }
+
+    /// - Parameter bytes: the first ones behind the opening. A record of TLS does not begin as a hello does.
+    func isPlain(_ bytes: ByteBuffer) -> Bool {
+        allowsPlain && bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) == PeerHandshake.magic[0]
+    }
+}
+
+extension PeerTransportTLS {
+    /// TLS with a pre-shared key and an ephemeral key exchange (RFC 5489, with the suite of RFC 7905): recorded connections stay
+    /// secret when the key becomes known (forward secrecy).
+    ///
+    /// - Parameter secrets: the cluster's; then earlier ones, which are accepted and tried too.
+    package init(secrets: [String]) throws(PeerTransportError) {
+        let keys = secrets.map(PeerKey.init)
+        do {
+            clients = try keys.map { key in
+                var client = Self.preSharedKeyConfiguration
+                client.pskClientProvider = { _ in PSKClientIdentityResponse(key: key.bytes, identity: key.name) }
+                return try NIOSSLContext(configuration: client)
+            }
+            var server = Self.preSharedKeyConfiguration
+            server.pskServerProvider = { context in
+                guard let key = keys.first(where: { $0.name == context.clientIdentity }) else { throw UnknownPeerKey() }
+                return PSKServerIdentityResponse(key: key.bytes)
+            }
+            self.server = try NIOSSLContext(configuration: server)
+        } catch {
+            throw .unusableSecret(reason: "\(error)")
+        }
+    }
+
+    /// BoringSSL knows pre-shared keys of TLS 1.2 alone, and one suite of them that is both ephemeral and authenticated
+    /// encryption.
+    private static var preSharedKeyConfiguration: TLSConfiguration {
+        var configuration = TLSConfiguration.makePreSharedKeyConfiguration()
+        configuration.minimumTLSVersion = .tlsv12
+        configuration.maximumTLSVersion = .tlsv12
+        configuration.cipherSuites = "ECDHE-PSK-CHACHA20-POLY1305"
+        return configuration
+    }
+}
+
+/// What a secret becomes before it goes anywhere (docs/formats/peer-frames.md).
+private struct PeerKey {
+    let bytes: NIOSSLSecureBytes
+    /// Tells two secrets apart. It crosses the network in the clear, so it is too short to try guesses of the secret on.
+    let name: String
+
+    init(secret: String) {
+        let secret = SymmetricKey(data: Array(secret.utf8))
+        func derived(_ purpose: String) -> HMAC<SHA256>.MAC {
+            HMAC<SHA256>.authenticationCode(for: Array("rustfs-metadata peers: \(purpose)".utf8), using: secret)
+        }
+        bytes = NIOSSLSecureBytes(derived("key"))
+        name = derived("name").prefix(2).map { "\($0)" }.joined(separator: ".")
+    }
+}
+
+private struct UnknownPeerKey: Error {}
+
+extension PeerTransportTLS {
+    /// Mutual TLS 1.3: each end shows the node's certificate and verifies the other's. A dialler verifies besides that the
+    /// certificate is for the name or the address that it dialled.
+    ///
+    /// - Parameters:
+    ///   - certificateFile: PEM, the node's own certificate first.
+    ///   - keyFile: its PEM key.
+    ///   - trustRootsFile: PEM, the authorities whose certificates are accepted.
+    /// - Throws: `PeerTransportError.unusableTLSFile`, naming the file that could not be read or does not fit.
+    package init(certificateFile: String, keyFile: String, trustRootsFile: String) throws(PeerTransportError) {
+        let chain = try Self.certificates(in: certificateFile).map { NIOSSLCertificateSource.certificate($0) }
+        let roots = NIOSSLTrustRoots.certificates(try Self.certificates(in: trustRootsFile))
+        let key: NIOSSLPrivateKey
+        do {
+            key = try PEMFile.privateKey(keyFile)
+        } catch {
+            throw .unusableTLSFile(path: keyFile, reason: "it \(error)")
+        }
+        var client = TLSConfiguration.makeClientConfiguration()
+        client.certificateChain = chain
+        client.privateKey = .privateKey(key)
+        client.trustRoots = roots
+        client.minimumTLSVersion = .tlsv13
+        var server = TLSConfiguration.makeServerConfiguration(certificateChain: chain, privateKey: .privateKey(key))
+        server.trustRoots = roots
+        server.minimumTLSVersion = .tlsv13
+        // A dialler may come from any address; its certificate must be of one of the authorities.
+        server.certificateVerification = .noHostnameVerification
+        do {
+            clients = [try NIOSSLContext(configuration: client)]
+            self.server = try NIOSSLContext(configuration: server)
+        } catch {
+            throw .unusableTLSFile(path: keyFile, reason: "it does not match the certificate in \(certificateFile)")
+        }
+    }
+
+    private static func certificates(in file: String) throws(PeerTransportError) -> [NIOSSLCertificate] {
+        do { return try PEMFile.certificates(file) } catch { throw .unusableTLSFile(path: file, reason: "it \(error)") }
+    }
+}

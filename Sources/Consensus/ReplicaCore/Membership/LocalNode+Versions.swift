@@ -1,0 +1,15 @@
+import MetadataState
+import Raft
+
+extension LocalNode {
+    /// The newest cluster version that all members know; nil: one of them has not said which it knows. If it is above the cluster's,
+    /// the leader is about to raise that, or has proposed to.
+    var commonVersion: ClusterVersion? {
+        var common = settings.version
+        for member in core.configuration.members where member != id {
+            guard let status = peers[member]?.status else { return nil }
+            common = min(common, status.version)
+        }
+        return common
+    }
+}

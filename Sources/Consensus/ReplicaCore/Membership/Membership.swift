@@ -1,0 +1,276 @@
+import MetadataState
+import Raft
+
+/// Changes of members, each as one operation (thesis, chapter 4).
+struct Membership: Sendable {
+    /// What an operation does next.
+    private enum Move {
+        case wait
+        /// Too few voters seem to be alive. That is the outcome if it lasts.
+        case awaitQuorum(or: CommandOutcome)
+        case enter(MembershipOperation.Step)
+        case finish(CommandOutcome)
+    }
+
+    private(set) var operation: MembershipOperation?
+    /// What was applied when this leader first saw that the members are in transition.
+    private var transition: LogIndex?
+    /// When this leader last looked for members that have moved.
+    private var lookedForMovesAt = ClockReading.zero
+
+    /// - Parameter caller: nil: the leader itself.
+    mutating func begin(_ command: OperatorCommand, _ caller: CommandCaller?, _ local: inout LocalNode) {
+        do throws(CommandRefusal) {
+            let next = try MembershipOperation(command, caller, local)
+            guard local.isLeader else { throw .notLeader(local.core.leader) }
+            guard operation == nil else { throw .busy }
+            operation = next
+        } catch {
+            local.tell(caller, .refused(error))
+            return
+        }
+        local.expect(operation?.newcomer)
+        advance(&local)
+    }
+
+    mutating func tick(_ local: inout LocalNode) {
+        advance(&local)
+        guard local.isLeader else { return }
+        addConfigured(&local)
+        recordMove(&local)
+    }
+
+    /// Records the address at which a member was found, so that it holds for nodes with other configurations too.
+    private mutating func recordMove(_ local: inout LocalNode) {
+        guard operation == nil, local.now.milliseconds(since: lookedForMovesAt) >= local.settings.retryMilliseconds else {
+            return
+        }
+        lookedForMovesAt = local.now
+        if let moved = local.movedMember { begin(.changeAddress(moved.node, address: moved.address), nil, &local) }
+    }
+
+    /// A node that was alone adds the others of its configuration, one after the other, each once in the cluster's life.
+    private mutating func addConfigured(_ local: inout LocalNode) {
+        guard local.genesis?.members.count == 1, local.configured.count > 1, !local.core.configuration.isJoint else { return }
+        for other in local.configured where operation == nil && other.node != local.id {
+            let isLearner = local.core.configuration.learners.hasSorted(other.node)
+            guard local.members.member(other.node) == nil || isLearner, local.peers[other.node]?.status != nil else { continue }
+            begin(.add(other.node, address: other.address), nil, &local)
+        }
+    }
+
+    // MARK: Steps
+
+    /// Takes the operation as far as it can go now.
+    mutating func advance(_ local: inout LocalNode) {
+        leaveJointIfDue(&local)
+        while let operation {
+            self.operation?.quorumMissedAt = nil
+            switch move(operation, &local) {
+            case .wait: return
+            case .awaitQuorum(let outcome):
+                let since = operation.quorumMissedAt ?? local.now
+                self.operation?.quorumMissedAt = since
+                if local.now.milliseconds(since: since) < local.settings.retryMilliseconds { return }
+                finish(outcome, &local)
+            case .enter(let step):
+                self.operation?.step = step
+                self.operation?.since = local.now
+            case .finish(let outcome): finish(outcome, &local)
+            }
+        }
+    }
+
+    private mutating func finish(_ outcome: CommandOutcome, _ local: inout LocalNode) {
+        guard let operation else { return }
+        self.operation = nil
+        local.tell(operation.caller, outcome)
+        if operation.caller == nil, let newcomer = operation.newcomer {
+            local.effects.append(.note(.command(.add(newcomer.node, address: newcomer.address), by: .configuration, outcome)))
+        } else if operation.caller == nil, case .changeAddress(let member) = operation.goal {
+            let command = OperatorCommand.changeAddress(member.node, address: member.address)
+            local.effects.append(.note(.command(command, by: .configuration, outcome)))
+        }
+        local.expect(nil)
+    }
+
+    private mutating func move(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
+        if case .changing(let index) = operation.step, local.applied >= index, !local.core.configuration.isJoint {
+            // Done, though it may have been this leader's own removal.
+            return .finish(.done)
+        }
+        guard local.isLeader else { return .wait }
+        switch operation.step {
+        case .contacting: return look(operation, &local)
+        case .adding(let index) where local.applied >= index: return .enter(.catchingUp)
+        case .catchingUp: return catchUp(operation, &local)
+        case .takingBack(let index, let refusal) where local.applied >= index: return .finish(.refused(refusal))
+        case .adding, .changing, .takingBack: return wait(operation, or: .unknown(.timedOut), local)
+        }
+    }
+
+    private func wait(_ operation: MembershipOperation, or outcome: CommandOutcome, _ local: LocalNode) -> Move {
+        local.now.milliseconds(since: operation.since) >= local.settings.membership.stepMilliseconds ? .finish(outcome) : .wait
+    }
+
+    /// Who is the new node, and can it be one?
+    private func look(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
+        guard let newcomer = operation.newcomer else { preconditionFailure("no node is to be added") }
+        let id = newcomer.node
+        let known = local.members.member(id)
+        // What was heard of it before may be long past.
+        guard let peer = local.peers[id], let status = peer.status, let heardAt = peer.heardAt, heardAt >= operation.since
+        else {
+            if let known, local.peers.hasRefusedOther(than: known.identity) {
+                return wait(operation, or: .refused(.identityTaken(id, known.identity.incarnation)), local)
+            }
+            return wait(operation, or: .refused(.unreachable(id)), local)
+        }
+        // What is in the log may settle a restore. (None is settled while this goes on.)
+        guard local.applied >= operation.lastIndex else { return wait(operation, or: .unknown(.timedOut), local) }
+        if known == nil, !status.isEmpty { return .finish(.refused(.notEmpty(id))) }
+        if !status.isEmpty, status.applied < local.restore.settled { return .finish(.refused(.outdated(id))) }
+        let neededVersion = max(local.version, local.commonVersion ?? .first)
+        if status.version < neededVersion { return .finish(.refused(.unsupportedVersion(id, status.version))) }
+        if local.core.configuration.learners.hasSorted(id) { return .enter(.catchingUp) }
+        let member = Member(NodeIdentity(id, peer.incarnation), address: newcomer.address)
+        return propose([MembershipStep(.addLearner, id)], members: [member], operation, &local) { .adding($0) }
+    }
+
+    /// - Parameter members: new ones, and new addresses.
+    private func propose(
+        _ steps: [MembershipStep], members: [Member] = [], _ operation: MembershipOperation, _ local: inout LocalNode,
+        _ next: (LogIndex) -> MembershipOperation.Step
+    ) -> Move {
+        let change = ConfigurationChange(steps, context: MemberContext(members).encoded())
+        do throws(ChangeRefusal) {
+            return .enter(next(try local.core.proposeChange(change, isForced: operation.isForced).index))
+        } catch {
+            let refused = CommandOutcome.refused(.change(error))
+            switch error {
+            // It passes.
+            case .underWay, .proposal(.transferring), .proposal(.tooMuchUncommitted): return wait(operation, or: refused, local)
+            // A leader forgets whom it has heard once in each election timeout, and a new one has heard nobody.
+            case .losesQuorum where operation.isPatient: return .awaitQuorum(or: refused)
+            case .proposal, .impossible, .losesQuorum: return .finish(refused)
+            }
+        }
+    }
+
+    private mutating func catchUp(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
+        switch operation.goal {
+        case .remove(let node):
+            return awaitVoters(without: node, operation, local) ?? awaitBodies(without: node, operation, local)
+                ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
+        case .changeAddress(let member):
+            return propose([MembershipStep(.update, member.node)], members: [member], operation, &local) { .changing($0) }
+        case .add(let node):
+            return awaitLearner(node, operation, &local)
+                ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
+        case .replace(let old, let new):
+            return awaitLearner(new, operation, &local)
+                ?? propose([MembershipStep(.addVoter, new), MembershipStep(.remove, old)], operation, &local) { .changing($0) }
+        }
+    }
+
+    /// A learner that is promoted too early holds up every commit that needs it: the share says that it has nearly all, the gap
+    /// that the rest is soon there, however long the log. Too slow: it is taken back.
+    ///
+    /// - Returns: nil if it has caught up.
+    private mutating func awaitLearner(_ node: NodeID, _ operation: MembershipOperation, _ local: inout LocalNode) -> Move? {
+        guard let progress = local.core.progress(of: node) else { return .finish(.refused(.notMember(node))) }
+        let policy = local.settings.membership
+        let last = local.core.lastIndex
+        let gap = last - progress.match
+        let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
+        let needed = last.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
+        let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
+        if progress.isActive, progress.state == .replicate, gap <= policy.gapCountMax, isNearlyThere,
+            hasBodies(node, operation, local)
+        {
+            return nil
+        }
+        let elapsed = local.now.milliseconds(since: operation.since)
+        let refusal: CommandRefusal
+        if elapsed >= policy.catchUpMilliseconds {
+            refusal = .didNotCatchUp(node, behind: gap)
+        } else if operation.isPatient, !progress.isActive, progress.match == .zero, elapsed >= policy.stepMilliseconds {
+            // It spoke, and does not hear: the address is not its own.
+            refusal = .unreachable(node)
+        } else {
+            return .wait
+        }
+        return propose([MembershipStep(.remove, node)], operation, &local) { .takingBack($0, refusal) }
+    }
+
+    // MARK: Quorums
+
+    /// A removal cannot be undone without a majority of the voters that are left. The core notices a silent one only after an
+    /// election timeout; connections tell earlier.
+    ///
+    /// - Returns: nil if they are alive.
+    private func awaitVoters(without node: NodeID, _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
+        guard operation.isPatient, !operation.isForced, local.core.configuration.hasVoter(node) else { return nil }
+        let rest = local.core.configuration.voters.filter { $0 != node }
+        let living = rest.count { $0 == local.id || local.status(of: $0, at: local.now).isAlive }
+        let needed = rest.count / 2 + 1
+        guard living < needed else { return nil }
+        return .awaitQuorum(or: .refused(.change(.losesQuorum(active: living, needed: needed))))
+    }
+
+    /// - Returns: nil if a quorum of the others holds every body.
+    private func awaitBodies(without node: NodeID, _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
+        guard !operation.isForced, local.core.configuration.hasVoter(node) else { return nil }
+        let rest = local.core.configuration.voters.filter { $0 != node }
+        let lacking = bodiesLacking(among: rest, upTo: operation.bodiesIndex, local)
+        return lacking == 0 ? nil : wait(operation, or: .refused(.bodiesLacking(lacking)), local)
+    }
+
+    /// A voter that lacks bodies would count for their quorum without holding them. As long as it gets more of them it is not
+    /// too slow.
+    private mutating func hasBodies(_ node: NodeID, _ operation: MembershipOperation, _ local: LocalNode) -> Bool {
+        guard !operation.isForced, let report = local.bodyReport(of: node) else { return operation.isForced }
+        if report.missingCount != nil, report.missingByteCount < operation.missingByteCount {
+            self.operation?.missingByteCount = report.missingByteCount
+            self.operation?.since = local.now
+        }
+        return report.missingCount(upTo: operation.bodiesIndex) == 0
+    }
+
+    /// How many of the bodies that entries up to that one name may be held by less than a quorum of these; nil: it is not
+    /// known.
+    private func bodiesLacking(among voters: [NodeID], upTo index: LogIndex, _ local: LocalNode) -> UInt64? {
+        // As many as the quorum's worst node lacks: the more a node has, the higher it counts.
+        let held = MajorityQuorum(voters).reached { voter in
+            local.bodyReport(of: voter)?.missingCount(upTo: index).map { .max - $0 } ?? 0
+        }
+        return held == 0 ? nil : .max - held
+    }
+
+    /// Until the transition is in force a body counts as held if a quorum of the outgoing voters has it. So the new voters, who
+    /// decide alone from then on, must have got all of those first.
+    private mutating func leaveJointIfDue(_ local: inout LocalNode) {
+        guard local.isLeader, local.core.configuration.isJoint else {
+            transition = nil
+            return
+        }
+        let since = transition ?? local.applied
+        transition = since
+        if bodiesLacking(among: local.core.configuration.voters, upTo: since, local) == 0 { local.core.leaveJoint() }
+    }
+
+    // MARK: The end
+
+    mutating func leadershipLost(_ local: inout LocalNode) {
+        guard let operation else { return }
+        switch operation.step {
+        case .contacting: finish(.refused(.notLeader(local.core.leader)), &local)
+        case .adding, .catchingUp, .changing, .takingBack: finish(.unknown(.leadershipLost), &local)
+        }
+    }
+
+    mutating func end(_ reason: StopReason, _ local: inout LocalNode) {
+        local.tell(operation?.caller, .unknown(.stopped(reason)))
+        operation = nil
+    }
+}

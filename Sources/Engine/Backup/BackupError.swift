@@ -1,0 +1,152 @@
+package import BodyIdentity
+package import FileAccess
+package import KeyValueStore
+package import MetadataState
+
+/// Why a backup was not made, read or restored; each says to the operator what is wrong and what to do about it.
+package enum BackupError: Error, Sendable, CustomStringConvertible {
+    // The file.
+
+    /// It is no backup file at all.
+    case foreign(path: String, reason: String)
+    /// It was made by a newer release.
+    case unknownVersion(path: String, UInt32)
+    /// It was made at a cluster version that this release does not know.
+    case newerState(path: String, UInt32)
+    /// Its metadata have another schema than this release's.
+    case unknownSchema(path: String, UInt32)
+    /// It ends too early.
+    case cutShort(path: String, byteCount: UInt64, expected: UInt64?)
+    /// It is not what was written.
+    case damaged(path: String, reason: String)
+
+    // Making one.
+
+    case badPath(path: String, reason: String)
+    /// There is a file of that name, which is never overwritten.
+    case exists(path: String)
+    /// One is being made on this node.
+    case busy(path: String)
+    /// A body that the state names is missing or damaged here, and no other node has given it.
+    case body(StoredBody, EngineError)
+    /// A record of the state is damaged.
+    case state(MetadataStoreFailure)
+
+    // Inspecting.
+
+    /// No temporary directory takes the file's store, for these reasons.
+    case nowhereToUnpack(path: String, needed: UInt64, reasons: [String])
+
+    // Restoring.
+
+    /// So many bodies are named, and are not in the file.
+    case withoutBodies(path: String, bodies: UInt64, bytes: UInt64)
+    case notEmpty(directory: String, name: String)
+    /// A restore into this directory did not come to its end.
+    case interrupted(directory: String, marker: String)
+    case inUse(DataDirectoryLockError)
+    case bodyStore(reason: String)
+
+    // Anywhere.
+
+    case spaceMissing(path: String, needed: UInt64, available: UInt64)
+    case fileSystem(FileSystemError)
+    case store(KeyValueStoreError)
+    /// The server is stopping.
+    case stopped
+
+    /// The file is at fault, and not the disk, the directory or the moment.
+    package var isOfFile: Bool {
+        switch self {
+        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies: true
+        case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
+            .store, .stopped, .nowhereToUnpack:
+            false
+        }
+    }
+
+    package var description: String {
+        switch self {
+        case .foreign(let path, let reason):
+            return
+                "\(path) is not a rustfs-metadata snapshot file: \(reason). Specify a file that was made by `snapshot create`."
+        case .unknownVersion(let path, let version):
+            return
+                "\(path) has format version \(version), but this release supports \(BackupFormat.version). Use the release that made it, or a newer one."
+        case .newerState(let path, let version):
+            return
+                "\(path) was made at cluster version \(version), but this release supports up to \(BackupFormat.stateVersionMax). Use the release that made it, or a newer one."
+        case .unknownSchema(let path, let version):
+            return
+                "\(path) has metadata schema \(version), but this release supports \(KeySchema.schemaVersion). Use the release that made it."
+        case .cutShort(let path, let byteCount, let expected):
+            let whole = expected.map { " instead of \($0)" } ?? ""
+            return
+                "\(path) is truncated: it has \(byteCount) bytes\(whole). Copy it again from its source, or use another snapshot."
+        case .damaged(let path, let reason):
+            return "\(path) is damaged: \(reason). Copy it again from its source, or use another snapshot."
+        case .badPath(let path, let reason): return "a snapshot cannot be written to \(path): \(reason)."
+        case .exists(let path):
+            return "\(path) already exists and will not be overwritten. Choose another name, or remove it first."
+        case .busy(let path): return "a snapshot is being written to \(path). Wait for it to finish: only one runs at a time."
+        case .body(let body, let error):
+            return
+                "the body \(body.id), which the metadata refers to, cannot be read (\(error)). If a node that is down has it, start that node and try again. If it is permanently lost, `snapshot create --with-data --skip-lost` saves everything else and lists the objects that it leaves out."
+        case .state(let failure):
+            return
+                "the state is damaged or cannot be read: \(failure). In a cluster, use another node. See docs/operations/damaged-store.md."
+        case .nowhereToUnpack(let path, let needed, let reasons):
+            return
+                "checking \(path) requires a temporary directory with \(needed) bytes free (\(reasons.joined(separator: "; "))). Specify one with --temp-dir."
+        case .withoutBodies(let path, let bodies, let bytes):
+            return
+                "\(path) refers to \(bodies) bodies (\(bytes) bytes) that it does not contain, so their objects would be unreadable. Restore from a snapshot that was made with data, or drop these objects with `rustfs-metadata restore --skip-lost`."
+        case .notEmpty(let directory, let name):
+            return "\(directory) is not empty (it contains \(name)). Choose an empty directory, or move its contents away."
+        case .interrupted(let directory, let marker):
+            return
+                "a restore into \(directory) was interrupted (\(marker) exists), so its contents are incomplete. Empty the directory and restore again."
+        case .inUse(let error): return "\(error). Stop it first, or choose another directory."
+        case .bodyStore(let reason): return "\(reason)."
+        case .spaceMissing(let path, let needed, let available):
+            return "\(path) needs \(needed) bytes, but only \(available) are available. Free space, or choose another path."
+        case .fileSystem(let error): return Self.advice(on: error)
+        case .store(let error):
+            let advice = error.code == .noSpace ? " Free some space and try again." : ""
+            return "the key-value store: \(error)\(advice)"
+        case .stopped: return "the server is stopping: no snapshot was made."
+        }
+    }
+
+    private static func advice(on error: FileSystemError) -> String {
+        switch error.code {
+        case .noSpace: "\(error): the disk is full. Free some space, or choose another location."
+        case .permission, .readOnly: "\(error). Choose a location that this user can access."
+        case .notFound: "\(error). Check the path."
+        case .exists, .io, .tooManyOpenFiles, .locked, .notDirectory, .isDirectory, .cannotLink, .other: "\(error)."
+        }
+    }
+}
+
+extension BackupError {
+    /// Runs a body that touches files only.
+    package static func files<Result>(_ body: () throws(FileSystemError) -> Result) throws(BackupError) -> Result {
+        do throws(FileSystemError) { return try body() } catch { throw .fileSystem(error) }
+    }
+
+    /// Throws `.spaceMissing` unless the file system has that many bytes available. Blocks.
+    package static func requireSpace(_ needed: UInt64, at path: String, _ fileSystem: any FileSystem) throws(BackupError) {
+        let available = try files { () throws(FileSystemError) in try fileSystem.availableByteCount(at: path) }
+        guard needed <= available else { throw .spaceMissing(path: path, needed: needed, available: available) }
+    }
+
+    /// Runs a body that touches a store only.
+    static func store<Result>(_ body: () throws(KeyValueStoreError) -> Result) throws(BackupError) -> Result {
+        do throws(KeyValueStoreError) { return try body() } catch { throw .store(error) }
+    }
+
+    /// Runs a body that reads records.
+    static func records<Result>(_ body: () throws(MetadataStoreFailure) -> Result) throws(BackupError) -> Result {
+        do throws(MetadataStoreFailure) { return try body() } catch { throw .state(error) }
+    }
+}

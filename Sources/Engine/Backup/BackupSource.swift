@@ -1,0 +1,96 @@
+package import BodyIdentity
+package import Engines
+package import FileAccess
+package import KeyValueStore
+package import MetadataState
+import NIOCore
+
+/// What an engine gives for backups of it.
+package struct BackupSource: Sendable {
+    package typealias Closed = EngineError
+
+    /// The store of now; it may be another one later. Throws when the engine is closed.
+    package var store: @Sendable () throws(Closed) -> RocksDBStore
+    /// On the file system of the store, so that a checkpoint is made of links.
+    package var keyValuePath: String
+    package var fileSystem: any FileSystem
+    package var bodies: any BodyStore
+    /// The cluster that a state belongs to; nil: none.
+    package var cluster: @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
+
+    package init(
+        keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore,
+        store: @escaping @Sendable () throws(Closed) -> RocksDBStore,
+        cluster: @escaping @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
+    ) {
+        self.keyValuePath = keyValuePath
+        self.fileSystem = fileSystem
+        self.bodies = bodies
+        self.store = store
+        self.cluster = cluster
+    }
+
+    /// Reads a body from front to back. Every chunk but the last has `chunkByteCount` bytes.
+    ///
+    /// - Throws: `.body` if it is missing or damaged; `.stopped` if the task is cancelled; `.bodyStore` or `.fileSystem` for a
+    ///   failure that says nothing about the body.
+    package func read(
+        _ body: StoredBody, chunkByteCount: Int, _ visit: ([UInt8], _ offset: UInt64) async throws(BackupError) -> Void
+    ) async throws(BackupError) {
+        let reader = bodies.makeReader(for: .backup)
+        for offset in stride(from: 0, to: body.length, by: chunkByteCount) {
+            if Task.isCancelled { throw .stopped }
+            let count = Int(min(body.length - offset, UInt64(chunkByteCount)))
+            var bytes: [UInt8] = []
+            bytes.reserveCapacity(count)
+            while bytes.count < count {
+                do throws(BodyStoreError) {
+                    let piece = try await reader.read(body, at: offset + UInt64(bytes.count), maxByteCount: count - bytes.count)
+                    bytes.append(contentsOf: piece.readableBytesView)
+                } catch { throw error.isLoss ? .body(body, error.reported) : BackupError(error) }
+            }
+            try await visit(bytes, offset)
+        }
+    }
+}
+
+extension BackupError {
+    init(_ error: BodyStoreError) { self = error.fileError.map(Self.fileSystem) ?? .bodyStore(reason: error.reported.detail) }
+}
+
+/// An engine whose state can be written to a file.
+package protocol BackedUpEngine: Sendable {
+    var backupSource: BackupSource { get }
+}
+
+extension BackedUpEngine {
+    /// Writes the engine's state of now to a new file on this node, slowly enough that other writes hardly notice. Reads and writes go on.
+    ///
+    /// A server makes one at a time with a `BackupExporter` of its own, which also tells how far it is.
+    ///
+    /// - Parameters:
+    ///   - path: absolute; its directory exists, and it ends with `.snap`.
+    ///   - withData: the bodies above the inline size, too.
+    package func createSnapshot(to path: String, withData: Bool) async throws(BackupError) -> BackupFile {
+        let exporter = BackupExporter(backupSource)
+        do throws(BackupError) {
+            let file = try await exporter.create(BackupRequest(path: path, withData: withData))
+            await exporter.close()
+            return file
+        } catch {
+            await exporter.close()
+            throw error
+        }
+    }
+}
+
+extension LocalEngine: BackedUpEngine {
+    package var backupSource: BackupSource {
+        BackupSource(
+            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies,
+            store: { [weak self] () throws(EngineError) in
+                guard let self else { throw EngineError(.unavailable, "the engine is closed") }
+                return store
+            }, cluster: { _ in nil })
+    }
+}

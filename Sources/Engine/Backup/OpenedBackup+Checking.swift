@@ -1,0 +1,88 @@
+import BodyIdentity
+import FileAccess
+import Glibc
+import KeyValueStore
+import MetadataState
+
+/// The checks that a restore makes beyond the checksums. Writing a file and inspecting one make them, too. All calls block.
+extension OpenedBackup {
+    /// Reads every record of the state that was unpacked from the file, and recomputes its digest.
+    ///
+    /// - Throws: `.damaged`: the state contradicts itself or the header.
+    func check(_ snapshot: RocksDBSnapshot) throws(BackupError) {
+        let report = try readingState { () throws(BackupError) in
+            try BackupError.records { () throws(MetadataStoreFailure) in try StateChecker.check(snapshot) }
+        }
+        if let problem = report.problems.first {
+            throw .damaged(path: path, reason: "its state is inconsistent (\(problem))")
+        }
+        guard report.appliedIndex == header.index, report.digest == header.digest,
+            try BackupFigures(of: snapshot) == header.figures
+        else { throw .damaged(path: path, reason: "its state does not match its header") }
+    }
+
+    /// Damage in a store that was unpacked from the file is damage of the file, not of this machine.
+    func readingState<Value>(_ read: () throws(BackupError) -> Value) throws(BackupError) -> Value {
+        do throws(BackupError) { return try read() } catch {
+            switch error {
+            case .store(let cause) where cause.code == .corruption, .state(.store(let cause)) where cause.code == .corruption:
+                throw .damaged(path: path, reason: "its state cannot be read (\(cause))")
+            default: throw error
+            }
+        }
+    }
+
+    /// The file has as many bodies as the state names, each once. So none is missing if the state names each of them.
+    ///
+    /// - Throws: `.damaged` if the state does not name that body.
+    func expect(_ body: StoredBody, in snapshot: RocksDBSnapshot) throws(BackupError) {
+        let reference = try BackupError.records { () throws(MetadataStoreFailure) in
+            try StoredRecords.read(snapshot, KeySchema.body(body.id), in: KeySchema.bodies, BodyReference.decode)
+        }
+        guard reference?.length == body.length else {
+            throw .damaged(path: path, reason: "its state does not refer to the body \(body.id)")
+        }
+    }
+
+    /// Reads the whole file, and compares it with its checksums and its bodies with those that the state names.
+    func verify(against snapshot: RocksDBSnapshot, isStopped: () -> Bool = { false }) throws(BackupError) {
+        var sections = BackupSections(of: self)
+        while let section = try sections.next() {
+            if case .body(let body) = section { try expect(body, in: snapshot) }
+            while try sections.read() != nil {
+                if isStopped() { throw .stopped }
+            }
+        }
+    }
+
+    /// Makes every check of a restore, and keeps nothing.
+    ///
+    /// - Parameter directories: the store is unpacked for the time being in the first of them that is writable and has the space.
+    func rehearseRestore(in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) {
+        let scratch = try makeScratch(in: directories, fileSystem)
+        defer { try? fileSystem.removeAll(scratch) }
+        let state = try ExportedState(of: self, besideStoreAt: scratch, fileSystem: fileSystem)
+        defer { state.remove() }
+        try verify(against: state.snapshot)
+    }
+
+    private func makeScratch(in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) -> String {
+        var reasons: [String] = []
+        for directory in directories {
+            do throws(FileSystemError) {
+                let available = try fileSystem.availableByteCount(at: directory)
+                guard header.storeByteCount <= available else {
+                    reasons.append("\(directory) has \(available) bytes available")
+                    continue
+                }
+                // Only its owner can enter a directory of mkdtemp: the store has users' data. The call keeps no pointer.
+                var template = Array("\(directory)/rustfs-inspect-XXXXXX".utf8CString)
+                guard unsafe mkdtemp(&template) != nil else {
+                    throw FileSystemError(number: errno, operation: "mkdir", path: directory)
+                }
+                return String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+            } catch { reasons.append("\(error)") }
+        }
+        throw .nowhereToUnpack(path: path, needed: header.storeByteCount, reasons: reasons)
+    }
+}

@@ -1,0 +1,57 @@
+import BodyIdentity
+import KeyValueStore
+import MetadataState
+
+/// The store that was unpacked from a backup file, on its way to be a single node's.
+struct RestoredStore: Sendable {
+    private let store: RocksDBStore
+    private let snapshot: RocksDBSnapshot
+    private let file: OpenedBackup
+
+    /// Opens it, and looks whether it is what the file says: every record is read, and the digest computed anew. Blocks.
+    ///
+    /// - Throws: `.damaged`: the file was made of something else than it says.
+    init(at path: String, expecting file: OpenedBackup) throws(BackupError) {
+        self.file = file
+        let opened = try file.readingState { () throws(BackupError) in
+            try BackupError.store { () throws(KeyValueStoreError) in try RocksDBStore(path: path, families: KeySchema.families)
+            }
+        }
+        store = opened
+        snapshot = opened.makeSnapshot()
+        do throws(BackupError) { try file.check(snapshot) } catch {
+            opened.close()
+            throw error
+        }
+    }
+
+    /// - Throws: `.damaged` if the state in the file does not name that body.
+    func expect(_ body: StoredBody) throws(BackupError) { try file.expect(body, in: snapshot) }
+
+    /// Removes the objects that need a damaged body, or any stored body if the file has none. Blocks.
+    func giveUp(damaged: Set<BodyID>) throws(BackupError) -> BackupLoss {
+        var lost = damaged
+        if !file.header.hasBodies {
+            try StoredReferences.forEach(in: snapshot) { body in
+                lost.insert(body.id)
+                return true
+            }
+        }
+        return try BackupLoss(of: lost, in: store)
+    }
+
+    /// Drops what replication keeps, makes everything durable, and closes the store. Blocks.
+    func finish() throws(BackupError) {
+        let (store, snapshot) = (store, store.makeSnapshot())
+        var machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
+        let transaction = store.makeTransaction()
+        try BackupError.records { () throws(MetadataStoreFailure) in try machine.leaveCluster(in: transaction) }
+        try BackupError.store { () throws(KeyValueStoreError) in
+            try store.commit(transaction, durability: .synced)
+            try store.flush()
+        }
+        close()
+    }
+
+    func close() { store.close() }
+}

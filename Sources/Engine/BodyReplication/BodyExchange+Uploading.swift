@@ -1,0 +1,138 @@
+package import BodyIdentity
+import Logging
+import MetadataState
+import NIOCore
+import Raft
+import ReplicaCore
+
+/// A body that this node sends. Confined to the exchange's loop.
+struct OutgoingBody {
+    /// Its task waits for one thing at a time.
+    typealias Writer = CheckedContinuation<Result<[NodeID], EngineError>, Never>
+
+    var upload: BodyUpload
+    var writer: Writer?
+}
+
+/// Sending: the client's bytes go to all members at once, at the pace of the slowest of a quorum.
+extension BodyExchange {
+    // MARK: For the writer, from its task
+
+    /// Opens the stream of a new body. - Throws: `.unavailable` while there is no cluster.
+    func begin(_ id: BodyID, _ requirement: BodyUpload.Requirement) async throws(EngineError) -> BodyMessage.Stream {
+        let stream: BodyMessage.Stream? = await withCheckedContinuation { caller in
+            loop.execute { [self] in
+                guard !isClosed, !configuration.voters.isEmpty else { return caller.resume(returning: nil) }
+                let stream = nextNumber()
+                let upload = BodyUpload(
+                    id, by: node, in: configuration, requirement: requirement, settings: settings.upload, at: BootClock.now)
+                uploads[stream] = OutgoingBody(upload: upload)
+                sendToReceivers(of: stream, .open(stream, id))
+                caller.resume(returning: stream)
+            }
+        }
+        guard let stream else { throw EngineError(.unavailable, "this node is not in a cluster yet, or is stopping") }
+        return stream
+    }
+
+    /// Sends bytes to all peers that still receive.
+    func send(_ bytes: ByteBuffer, on stream: BodyMessage.Stream) {
+        loop.execute { [self] in
+            guard let offset = uploads[stream]?.upload.sent else { return }
+            uploads[stream]?.upload.send(byteCount: bytes.readableBytes, at: BootClock.now)
+            sendToReceivers(of: stream, .data(stream, offset: offset, bytes))
+        }
+    }
+
+    /// All bytes were sent.
+    func finish(_ stream: BodyMessage.Stream, tableChecksum: UInt32) {
+        loop.execute { [self] in
+            guard let length = uploads[stream]?.upload.sent else { return }
+            uploads[stream]?.upload.finish(at: BootClock.now)
+            sendToReceivers(of: stream, .finish(stream, length: length, tableChecksum: tableChecksum))
+        }
+    }
+
+    /// This node's own store has taken all that was sent.
+    func acceptedHere(_ stream: BodyMessage.Stream) {
+        loop.execute { [self] in change(stream) { $0.accepted($0.sent, by: node, at: BootClock.now) } }
+    }
+
+    func durableHere(_ stream: BodyMessage.Stream) {
+        loop.execute { [self] in change(stream) { $0.durable(on: node) } }
+    }
+
+    func failedHere(_ stream: BodyMessage.Stream, _ failure: BodyFailure) {
+        loop.execute { [self] in change(stream) { $0.failed(on: node, failure) } }
+    }
+
+    /// Returns when the writer may go on. - Returns: which nodes hold the body durably, if it has waited for a quorum of them.
+    @discardableResult
+    func wait(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError) -> [NodeID] {
+        let result = await withCheckedContinuation { (writer: OutgoingBody.Writer) in
+            loop.execute { [self] in
+                guard uploads[stream] != nil else {
+                    return writer.resume(returning: .failure(EngineError(.unavailable, "the node is stopping")))
+                }
+                uploads[stream]?.writer = writer
+                change(stream) { $0.wait(for: condition) }
+            }
+        }
+        return try result.get()
+    }
+
+    /// Nothing will refer to the body: all nodes forget what they have taken of it.
+    func abort(_ stream: BodyMessage.Stream, _ id: BodyID) {
+        loop.execute { [self] in
+            if uploads[stream] == nil { discardEverywhere([id]) } else { change(stream) { $0.cancel() } }
+        }
+    }
+
+    /// As `abort`, for bodies whose upload is over.
+    package func discardEverywhere(_ ids: [BodyID]) {
+        loop.execute { [self] in
+            for (stream, outgoing) in uploads where ids.contains(outgoing.upload.id) { change(stream) { $0.cancel() } }
+            for peer in configuration.members where peer != node {
+                for start in stride(from: 0, to: ids.count, by: BodyMessage.discardCountMax) {
+                    send(.discard(Array(ids[start..<min(start + BodyMessage.discardCountMax, ids.count)])), to: peer)
+                }
+            }
+            flush()
+        }
+    }
+
+    // MARK: On the loop
+
+    private func sendToReceivers(of stream: BodyMessage.Stream, _ message: BodyMessage) {
+        for peer in uploads[stream]?.upload.receivers ?? [] where !send(message, to: peer) {
+            change(stream) { $0.failed(on: peer, .unreachable) }
+        }
+        flush()
+    }
+
+    /// Tells an upload what has happened, and does what comes of it.
+    func change(_ stream: BodyMessage.Stream, _ change: (inout BodyUpload) -> Void) {
+        guard var outgoing = uploads[stream] else { return }
+        change(&outgoing.upload)
+        let actions = outgoing.upload.takeActions()
+        uploads[stream] = outgoing
+        for action in actions {
+            switch action {
+            case .gaveUp(let replica, let failure):
+                logger.info(
+                    "failed to send a body to a node",
+                    metadata: [
+                        "node": "\(replica.rawValue)", "body": "\(outgoing.upload.id)",
+                        "reason": "\(failure?.description ?? "it is too slow and will fetch the body later")",
+                    ])
+            case .abort(let peer): send(.abort(stream), to: peer)
+            case .discard(let peer): send(.discard([outgoing.upload.id]), to: peer)
+            case .resume(let result):
+                uploads[stream]?.writer = nil
+                outgoing.writer?.resume(returning: result)
+            case .end: uploads[stream] = nil
+            }
+        }
+        if !actions.isEmpty { flush() }
+    }
+}

@@ -1,0 +1,237 @@
+package import BodyIdentity
+package import Engines
+import Logging
+package import MetadataState
+package import NIOCore
+import NIOPosix
+package import ObjectDataStore
+package import ReplicaCore
+import Synchronization
+
+/// Sees to it that this replica has the bodies that the state refers to, whole, and no others: fetches what is missing, repairs what is
+/// damaged, has orphans abandoned.
+///
+/// One task takes the steps that the ledger decides. Reads of missing bodies are served from a peer meanwhile.
+package final class BodyKeeper: BodyFallback {
+    let exchange: BodyExchange
+    let ledger: BodyLedger
+    let store: ObjectDataStore
+    let publication: EnginePublication
+    let lifetimes: BodyLifetimes
+    let threads: NIOThreadPool
+    let settings: BodyKeeperSettings
+    let logger: Logger
+    let counts = Mutex(BodyCounts())
+    let scrubProgress = Mutex<BodyKeeperStatus.Scrub?>(nil)
+    /// Is told what is missing when that changes.
+    let onReport: @Sendable (BodyReport) -> Void
+    /// Said once for each time that it is so.
+    let lacksSpace = Mutex(false)
+    /// Puts an operation into the log. - Returns: whether it was applied.
+    let abandon: @Sendable ([BodyID]) async -> Bool
+    private let work = Mutex<(tasks: [Task<Void, Never>], timer: RepeatedTask)?>(nil)
+
+    package init(
+        _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
+        onReport: @escaping @Sendable (BodyReport) -> Void, abandon: @escaping @Sendable ([BodyID]) async -> Bool
+    ) {
+        self.exchange = exchange
+        ledger = exchange.ledger
+        store = exchange.store
+        self.publication = publication
+        lifetimes = exchange.hold.lifetimes
+        threads = exchange.threads
+        self.settings = settings
+        logger = exchange.logger
+        self.onReport = onReport
+        self.abandon = abandon
+    }
+
+    package func start(on loop: any EventLoop) {
+        let tasks = [Task { await keep() }, Task { await scrub() }]
+        let timer = loop.scheduleRepeatedTask(
+            initialDelay: .milliseconds(settings.tickMilliseconds), delay: .milliseconds(settings.tickMilliseconds)
+        ) { [ledger] _ in ledger.wakeUp() }
+        work.withLock { $0 = (tasks, timer) }
+    }
+
+    /// Returns when the task has ended.
+    package func close() async {
+        let running = work.withLock { work in
+            defer { work = nil }
+            return work
+        }
+        ledger.close()
+        guard let running else { return }
+        running.timer.cancel()
+        for task in running.tasks { task.cancel() }
+        // Whoever waits for a peer does not wait any longer.
+        await exchange.close()
+        for task in running.tasks { await task.value }
+    }
+
+    package var status: BodyKeeperStatus {
+        let (missingCount, missingByteCount, orphanCount) = ledger.withState {
+            ($0.missing.count, $0.missingByteCount, $0.orphanCount)
+        }
+        return BodyKeeperStatus(
+            missingCount: missingCount, missingByteCount: missingByteCount, orphanCount: orphanCount,
+            counts: counts.withLock { $0 }, scrub: scrubProgress.withLock { $0 })
+    }
+
+    // MARK: Reading what is not here
+
+    package func read(
+        _ body: StoredBody, at offset: UInt64, maxByteCount: Int, after error: ObjectDataStoreError
+    ) async throws(EngineError) -> ByteBuffer {
+        let start = offset / UInt64(BodyFormat.blockByteCount) * UInt64(BodyFormat.blockByteCount)
+        var count = Int(min(UInt64(BodyMessage.readByteCountMax), body.length - start))
+        let damagedBlock: UInt64? = if case .damaged(_, let block, _) = error { block } else { nil }
+        if let damagedBlock, damagedBlock >= start / UInt64(BodyFormat.blockByteCount) {
+            // Not beyond it: what follows is read here, so that other damage is met, too.
+            let end = (damagedBlock + 1) * UInt64(BodyFormat.blockByteCount)
+            count = Int(min(UInt64(count), end - start))
+        }
+        if damagedBlock == nil {
+            // Before the peers are asked: the whole body may have come when they answer.
+            ledger.addMissing(body, isUrgent: true)
+        } else {
+            counts.withLock { $0.damagedBlocks += 1 }
+        }
+        let answer: BodyBytes
+        do throws(BodyFailure) {
+            answer = try await exchange.fetch(body.id, at: start, byteCount: count).bytes
+            guard answer.length == body.length else { throw .damaged }
+        } catch let failure {
+            ledger.addMissing(body, isUrgent: false)
+            // A reader's view may be older than the deletion on every other node.
+            if case .missing = error, failure == .missing || failure == .unreachable {
+                throw EngineError(.unavailable, "no node currently has the body \(body.id)")
+            }
+            throw EngineError(error)
+        }
+        counts.withLock { $0.remoteReads += 1 }
+        if let damagedBlock { await repair(body, block: damagedBlock, from: answer) }
+        var bytes = answer.bytes
+        bytes.moveReaderIndex(forwardBy: Int(offset - start))
+        return bytes.readSlice(length: min(maxByteCount, bytes.readableBytes)) ?? ByteBuffer()
+    }
+
+    /// Writes a damaged block anew; where that does not help, the whole body is fetched.
+    func repair(_ body: StoredBody, block: UInt64, from answer: BodyBytes) async {
+        let first = answer.offset / UInt64(BodyFormat.blockByteCount)
+        guard block >= first else { return }
+        var bytes = answer.bytes
+        let skipped = Int(block - first) * BodyFormat.blockByteCount
+        // The reader goes on from the end of the answer, and meets the block again.
+        guard skipped < bytes.readableBytes else { return }
+        bytes.moveReaderIndex(forwardBy: skipped)
+        guard let content = bytes.readSlice(length: min(BodyFormat.blockByteCount, bytes.readableBytes)) else { return }
+        do throws(ObjectDataStoreError) {
+            try await store.repairBlock(body, block: block, content: content)
+            counts.withLock { $0.repairedBlocks += 1 }
+            logger.notice("a damaged block was repaired", metadata: ["body": "\(body.id)", "block": "\(block)"])
+        } catch {
+            logger.warning(
+                "a damaged block cannot be repaired; fetching the whole body again",
+                metadata: ["body": "\(body.id)", "block": "\(block)", "error": "\(error)"])
+            ledger.addMissing(body, isUrgent: true)
+        }
+    }
+
+    // MARK: Verifying
+
+    /// Reads all of a body and repairs what is damaged, or has the body fetched anew.
+    func verify(_ body: StoredBody, _ pacer: inout Pacer) async {
+        var offset: UInt64 = 0
+        do throws(ObjectDataStoreError) {
+            let reader = try await store.openReader(body)
+            while offset < body.length {
+                if Task.isCancelled { return }
+                do throws(ObjectDataStoreError) {
+                    let bytes = try await reader.read(at: offset, maxByteCount: BodyMessage.readByteCountMax)
+                    offset += UInt64(bytes.readableBytes)
+                    counts.withLock { $0.verifiedBytes += UInt64(bytes.readableBytes) }
+                    try? await pacer.spend(bytes.readableBytes)
+                } catch {
+                    guard case .damaged(_, let block?, _) = error else { throw error }
+                    counts.withLock { $0.damagedBlocks += 1 }
+                    logger.warning("a block is damaged", metadata: ["body": "\(body.id)", "error": "\(error)"])
+                    let start = block * UInt64(BodyFormat.blockByteCount)
+                    let count = Int(min(UInt64(BodyFormat.blockByteCount), body.length - start))
+                    guard let answer = try? await exchange.fetch(body.id, at: start, byteCount: count).bytes else {
+                        ledger.addMissing(body, isUrgent: false)
+                        return
+                    }
+                    await repair(body, block: block, from: answer)
+                    // Each damaged block is met once: those before it are well, and it is, or the whole body comes anew.
+                    offset = start + UInt64(count)
+                }
+            }
+        } catch {
+            switch error {
+            case .missing, .damaged, .failed: ledger.addMissing(body, isUrgent: false)
+            case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: break
+            }
+        }
+    }
+}
+
+/// What a keeper has done since its start.
+package struct BodyCounts: Sendable {
+    package var repairedBodies: UInt64 = 0
+    package var repairedBytes: UInt64 = 0
+    package var repairedBlocks: UInt64 = 0
+    package var damagedBlocks: UInt64 = 0
+    package var verifiedBytes: UInt64 = 0
+    package var remoteReads: UInt64 = 0
+    package var abandonedBodies: UInt64 = 0
+}
+
+/// Which bodies a replica is missing, and which nothing refers to.
+package struct BodyKeeperStatus: Sendable {
+    package struct Scrub: Sendable {
+        package var verifiedByteCount: UInt64
+        /// Of the round.
+        package var totalByteCount: UInt64
+    }
+
+    package var missingCount: Int
+    package var missingByteCount: UInt64
+    /// Files without a reference when the last pass looked.
+    package var orphanCount: Int
+    package var counts: BodyCounts
+    /// Nil before the first round.
+    package var scrub: Scrub?
+}
+
+/// How a keeper behaves.
+package struct BodyKeeperSettings: Sendable {
+    package var tickMilliseconds: Int64 = 200
+    package var ledger = BodyLedgerSettings()
+    /// Bytes fetched in a second, at most; nil: as many as come.
+    package var repairBytesPerSecond: UInt64? = 64 << 20
+    /// In which every block is verified once; nil: never.
+    package var scrubPeriodMilliseconds: UInt64? = 604_800_000
+
+    package init() {}
+}
+
+/// Keeps work at a rate.
+struct Pacer {
+    let bytesPerSecond: UInt64?
+    private var spent: UInt64 = 0
+    private let begin = BootClock.now
+
+    init(bytesPerSecond: UInt64?) { self.bytesPerSecond = bytesPerSecond }
+
+    /// Returns when so many more bytes are within the rate. - Throws: `CancellationError`.
+    mutating func spend(_ byteCount: Int) async throws {
+        guard let bytesPerSecond, bytesPerSecond > 0 else { return }
+        spent += UInt64(byteCount)
+        let due = spent.multipliedFullWidth(by: 1000)
+        let dueMilliseconds = due.high >= bytesPerSecond ? .max : bytesPerSecond.dividingFullWidth(due).quotient
+        let elapsed = BootClock.now.milliseconds(since: begin)
+        if dueMilliseconds > elapsed { try await Task.sleep(for: .milliseconds(dueMilliseconds - elapsed)) }
+    }
+}

@@ -1,0 +1,51 @@
+package import BodyIdentity
+package import Engines
+package import MetadataState
+import ObjectDataStore
+import Raft
+package import ReplicaCore
+import Synchronization
+
+/// The body store of a cluster: each body is a file on every member, and on a quorum before an operation names it.
+package final class ReplicatedBodyStore: BodyStore {
+    private let keeper: BodyKeeper
+    private let requirement: BodyUpload.Requirement
+    /// The holders of each new body, from the end of its upload until it is named or discarded.
+    private let holders = Mutex<[BodyID: [UInt64]]>([:])
+
+    package init(_ keeper: BodyKeeper, requirement: BodyUpload.Requirement) {
+        self.keeper = keeper
+        self.requirement = requirement
+    }
+
+    package var lifetimes: BodyLifetimes { keeper.lifetimes }
+    package var heldCount: Int { keeper.store.heldCount }
+
+    package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter {
+        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil) { [self] id, nodes in
+            holders.withLock { $0[id] = nodes.map(\.rawValue) }
+        }
+    }
+
+    /// A writer for a restore, which asks the members for their bodies itself. `id` is nil for a new body.
+    package func makeWriter(restoring id: BodyID?) async throws(EngineError) -> any ObjectBodyWriter {
+        try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { _, _ in }
+    }
+
+    package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
+        FileBodyReader(keeper.store, fallback: keeper, for: purpose)
+    }
+
+    package func discard(_ ids: [BodyID]) async {
+        for id in ids { _ = takeHolders(of: id) }
+        keeper.exchange.discardEverywhere(ids)
+        await keeper.store.delete(ids)
+    }
+
+    package func takeHolders(of id: BodyID) -> [UInt64] { holders.withLock { $0.removeValue(forKey: id) } ?? [] }
+
+    package func findHolders(of body: StoredBody) async -> [UInt64]? {
+        let (configuration, nodes) = await keeper.exchange.holders(of: body)
+        return configuration.isQuorum(holders: nodes) ? nodes.map(\.rawValue) : nil
+    }
+}

@@ -1,0 +1,49 @@
+package import BodyIdentity
+package import FileAccess
+package import MetadataState
+package import NIOCore
+
+/// Keeps the bodies that are too large to be inline.
+///
+/// A body is written first, and an operation names it afterwards. A body that an operation has named is released through
+/// `lifetimes`; one that none will name is discarded.
+package protocol BodyStore: AnyObject, Sendable {
+    /// Deletes released bodies once no reader needs them.
+    var lifetimes: BodyLifetimes { get }
+    /// The number of orphaned bodies that are kept until an operator allows their deletion.
+    var heldCount: Int { get }
+
+    func makeWriter() async throws(EngineError) -> any ObjectBodyWriter
+    /// The caller keeps the bodies that it reads from being deleted, through `lifetimes`.
+    func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader
+    /// Deletes every copy of bodies that no record names or will name.
+    func discard(_ ids: [BodyID]) async
+
+    /// The nodes that hold a new body, for the operation that names it; a second call returns none. A store that does not keep
+    /// its bodies on a cluster's members has no holders.
+    func takeHolders(of id: BodyID) -> [UInt64]
+    /// Looks for the holders again after the log has refused them. Returns nil while they are still too few.
+    func findHolders(of body: StoredBody) async -> [UInt64]?
+}
+
+package enum BodyReadPurpose: Sendable {
+    /// Another copy is tried only if the first one is at fault, since the client can retry.
+    case request
+    /// Another copy is tried after any failure.
+    case backup
+}
+
+/// Reads stored bodies, and may keep the last one open. May be used from several tasks.
+package protocol StoredBodyReader: Sendable {
+    /// Returns between one and `maxByteCount` verified bytes from `offset`, which must be below the body's length.
+    func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer
+}
+
+package struct BodyStoreError: Error {
+    /// What a caller of the engine is told.
+    package var reported: EngineError
+    /// The body is missing or damaged. Other failures, such as a lack of file descriptors, say nothing about the body.
+    package var isLoss: Bool
+    /// The file operation that failed, if there was one.
+    package var fileError: FileSystemError?
+}

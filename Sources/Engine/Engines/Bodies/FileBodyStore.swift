@@ -1,0 +1,160 @@
+import BodyIdentity
+package import FileAccess
+import KeyValueStore
+package import Logging
+package import MetadataState
+import NIOCore
+import NIOPosix
+package import ObjectDataStore
+import Synchronization
+
+/// The body store of a single node: each body is one file.
+final class FileBodyStore: BodyStore {
+    let lifetimes: BodyLifetimes
+    private let files: ObjectDataStore
+    private let space: SpaceReserve
+    private let readThreads: NIOThreadPool
+    private let sweep: Task<Void, Never>
+
+    /// Opens the files, and begins to sweep those that `snapshot` does not name. Blocks.
+    init(
+        _ configuration: LocalEngineConfiguration, snapshot: RocksDBSnapshot, space: SpaceReserve, readThreads: NIOThreadPool
+    ) throws(EngineError) {
+        files = try ObjectDataStore.open(
+            configuration.objectDataPath, configuration.fileSystem, node: configuration.nodeID,
+            threadCount: configuration.bodyThreadCount, configuration.logger)
+        lifetimes = BodyLifetimes { [files] released in Task { await files.delete(released) } }
+        sweep = Self.startSweep(files, snapshot, configuration.logger)
+        (self.space, self.readThreads) = (space, readThreads)
+    }
+
+    var heldCount: Int { files.heldCount }
+
+    func makeWriter() async throws(EngineError) -> any ObjectBodyWriter {
+        try await checkSpace()
+        do throws(ObjectDataStoreError) {
+            return FileBodyWriter(try await files.makeWriter(), store: self)
+        } catch { throw EngineError(error) }
+    }
+
+    func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { FileBodyReader(files, fallback: nil, for: purpose) }
+
+    func discard(_ ids: [BodyID]) async { await files.delete(ids) }
+
+    func takeHolders(of id: BodyID) -> [UInt64] { [] }
+
+    func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
+
+    /// Throws `.noSpace` when a body would take the space that is reserved for the metadata.
+    fileprivate func checkSpace() async throws(EngineError) { try await space.checkBody(on: readThreads) }
+
+    /// Refuses new work and ends the sweep. Released bodies are still deleted until `stopThreads`.
+    func close() async {
+        files.close()
+        sweep.cancel()
+        await sweep.value
+    }
+
+    func stopThreads() async { try? await files.threads.shutdownGracefully() }
+
+    // MARK: Sweeping
+
+    /// Deletes what earlier starts left, in the background.
+    ///
+    /// It asks the state as it was at the start: a body of an earlier start that a record named then is either named still, or
+    /// was released since and is the engine's own to delete, after its last reader. No earlier body can become named later.
+    private static func startSweep(_ files: ObjectDataStore, _ snapshot: RocksDBSnapshot, _ logger: Logger) -> Task<Void, Never>
+    {
+        // A task of its own lets go of the snapshot when it ends. The wait for an operator must not pin deleted data.
+        let search = Task {
+            try await files.sweep { ids in
+                try ids.map { try snapshot.withValue(KeySchema.body($0), in: KeySchema.bodies, tier: .all) { _ in } != nil }
+            }
+        }
+        return Task {
+            do {
+                var report = try await search.value
+                while !report.held.isEmpty {
+                    // Only closing cancels it, and then the store refuses the next step.
+                    try? await Task.sleep(for: .seconds(1))
+                    report = try await files.resumeSweep(report)
+                }
+                logger.info(
+                    "swept bodies left over from earlier runs",
+                    metadata: [
+                        "examined": "\(report.examinedCount)", "deleted": "\(report.deletedCount)",
+                        "bytes": "\(report.deletedByteCount)", "foreign": "\(report.foreignNameCount)",
+                    ])
+            } catch ObjectDataStoreError.closed {
+                logger.info("the sweep of bodies was interrupted: the engine is stopping")
+            } catch {
+                logger.error("the sweep of bodies failed", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+}
+
+/// Writes one large body to this node's object-data store.
+private final class FileBodyWriter: ObjectBodyWriter {
+    /// After so many bytes the writer asks again what space is left.
+    private static let checkIntervalByteCount = 4 << 20
+
+    private let writer: ObjectDataWriter
+    private let store: FileBodyStore
+    private let uncheckedByteCount = Atomic(0)
+
+    init(_ writer: ObjectDataWriter, store: FileBodyStore) {
+        self.writer = writer
+        self.store = store
+    }
+
+    /// - Throws: `.noSpace` also when only what is kept for the metadata is left; the body is given up with `abort` then.
+    func write(_ bytes: ByteBuffer) async throws(EngineError) {
+        let unchecked = uncheckedByteCount.add(bytes.readableBytes, ordering: .relaxed).newValue
+        if unchecked >= Self.checkIntervalByteCount {
+            uncheckedByteCount.store(0, ordering: .relaxed)
+            try await store.checkSpace()
+        }
+        do throws(ObjectDataStoreError) { try await writer.write(bytes) } catch { throw EngineError(error) }
+    }
+
+    func finish() async throws(EngineError) -> StoredBody {
+        do throws(ObjectDataStoreError) { return try await writer.finish() } catch { throw EngineError(error) }
+    }
+
+    func abort() async {
+        await writer.abort()
+    }
+}
+
+extension ObjectDataStore {
+    /// Opens the store with threads of its own, which the caller stops after closing it. Blocks.
+    package static func open(
+        _ root: String, _ fileSystem: any FileSystem, node: UInt16, threadCount: Int, _ logger: Logger
+    ) throws(EngineError) -> ObjectDataStore {
+        let threads = NIOThreadPool(numberOfThreads: max(1, threadCount))
+        threads.start()
+        do throws(ObjectDataStoreError) {
+            return try ObjectDataStore(root: root, fileSystem: fileSystem, node: node, threads: threads, logger: logger)
+        } catch {
+            try? threads.syncShutdownGracefully()
+            throw EngineError(error)
+        }
+    }
+}
+
+extension EngineError {
+    /// What the object-data store's failure means to a caller of the engine.
+    package init(_ error: ObjectDataStoreError) {
+        let code: Code =
+            switch error {
+            case .noSpace: .noSpace
+            case .tooManyOpenFiles, .closed: .unavailable
+            // A record named the body, so its absence is damage.
+            case .missing, .damaged: .corruption
+            case .failed: .ioError
+            case .writerEnded: .invalidArgument
+            }
+        self.init(code, error.description)
+    }
+}

@@ -1,0 +1,59 @@
+import BodyIdentity
+package import MetadataState
+package import NIOCore
+
+/// Reads the bytes of one version: kept inline, in one stored body, or in the parts of a multipart object. May be used from
+/// several tasks.
+package struct VersionReader: ObjectBodyReader {
+    package var inlineBytes: ByteBuffer? { content.inlineBytes }
+    private let content: ObjectContent
+    /// Nil where all bytes are inline.
+    private let pinned: PinnedBodies?
+
+    /// All bytes are inline.
+    init(_ content: ObjectContent) {
+        self.content = content
+        pinned = nil
+    }
+
+    /// - Parameter content: its bodies have been pinned for this reader.
+    init(_ content: ObjectContent, store: any BodyStore) {
+        self.content = content
+        pinned = PinnedBodies(content.storedBodies, store: store)
+    }
+
+    package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
+        guard offset < content.byteCount, maxByteCount > 0 else { return ByteBuffer() }
+        let segment = content.segment(at: offset)
+        let start = offset - segment.start
+        let count = Int(min(UInt64(maxByteCount), segment.length - start))
+        switch segment.place {
+        case .inline(let inlineOffset):
+            let position = content.inline.readerIndex + inlineOffset + Int(start)
+            guard let bytes = content.inline.getSlice(at: position, length: count) else {
+                throw EngineError(.corruption, "the size of an object's inline data does not match its record")
+            }
+            return bytes
+        case .stored(let body):
+            guard let pinned else { preconditionFailure("a stored body is read that was not pinned") }
+            do throws(BodyStoreError) {
+                return try await pinned.reader.read(body, at: start, maxByteCount: count)
+            } catch { throw error.reported }
+        }
+    }
+}
+
+/// Stored bodies that are not deleted before this is released.
+private final class PinnedBodies: Sendable {
+    let reader: any StoredBodyReader
+    private let ids: [BodyID]
+    private let lifetimes: BodyLifetimes
+
+    init(_ ids: [BodyID], store: any BodyStore) {
+        self.ids = ids
+        reader = store.makeReader(for: .request)
+        lifetimes = store.lifetimes
+    }
+
+    deinit { lifetimes.unpin(ids) }
+}

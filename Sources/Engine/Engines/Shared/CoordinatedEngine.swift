@@ -1,0 +1,41 @@
+package import MetadataState
+package import NIOPosix
+
+/// An engine of two halves: a coordinator, which orders the writes and decides when a read may proceed (a group writer on a
+/// single node, consensus in a cluster), and the views that the applied writes are published as. What the operations make of the
+/// two is here.
+///
+/// Reads take the newest view and run where their caller is, as long as the store can answer from memory.
+package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionReader {
+    var publication: EnginePublication { get }
+    var bodies: any BodyStore { get }
+    /// Where reads run that may need the disk.
+    var readThreads: NIOThreadPool { get }
+    /// The one way to ask what time it is for anything that is stored, expires or is deleted. Never suspends nor blocks.
+    var time: TimeBounds { get }
+
+    /// Calls `completion` once, when the write is durable and in the published view, or has failed; on a thread that must not be
+    /// kept. A write that was refused by the state has an outcome, too. An eventual write has none if it is only durable on the
+    /// leader.
+    func submit(
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void)
+
+    /// The newest view, if it is known without waiting that it is what the read asks for.
+    func viewAtHand(_ options: ReadOptions) throws(EngineError) -> EngineView?
+}
+
+extension CoordinatedEngine {
+    package func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter { try await bodies.makeWriter() }
+
+    package func mustWait(toRead options: ReadOptions) throws(EngineError) -> Bool { try viewAtHand(options) == nil }
+
+    /// Waits for a view that is what the read asks for.
+    /// - Throws: `.staleRead`, `.timeout`, `.unavailable`.
+    package func view(_ options: ReadOptions) async throws(EngineError) -> EngineView {
+        if let view = try viewAtHand(options) { return view }
+        _ = try await awaitRead(options)
+        // The newest one: it contains the index that was confirmed.
+        return try publication.view()
+    }
+}

@@ -1,0 +1,63 @@
+package import MetadataState
+package import NIOPosix
+
+/// Keeps the disk from running full under the store, which could not go on after that.
+///
+/// What adds is refused while less than the reserve is available; what removes is let through down to a quarter of it, so
+/// that a full disk can be emptied. A write refused here has left no trace, and the next one may succeed.
+package struct SpaceReserve: Sendable {
+    private let reservedByteCount: UInt64
+    /// `nil`: it cannot be told, and nothing is refused.
+    package let availableByteCount: @Sendable () -> UInt64?
+
+    package init(reservedByteCount: UInt64, availableByteCount: @escaping @Sendable () -> UInt64?) {
+        self.reservedByteCount = reservedByteCount
+        self.availableByteCount = availableByteCount
+    }
+
+    /// Less than twice the reserve is left. May block as `admit` does.
+    package var isShort: Bool { availableByteCount().map { $0 / 2 < reservedByteCount } ?? false }
+
+    /// Whether a large body may be written (or go on): it must leave twice the reserve, so that metadata can still be written
+    /// when bodies no longer can. May block as `admit` does.
+    package func checkBody() throws(EngineError) {
+        guard let available = availableByteCount(), available / 2 < reservedByteCount else { return }
+        throw EngineError(.noSpace, "the disk has only \(available) bytes left, too few to accept large bodies")
+    }
+
+    /// As `checkBody`, on the pool: a file system may take its time to tell what it has left.
+    package func checkBody(on threads: NIOThreadPool) async throws(EngineError) {
+        let outcome = await threads.runBlocking { Result { () throws(EngineError) in try checkBody() } }
+        guard let outcome else { throw EngineError(.unavailable, "the engine is stopping") }
+        try outcome.get()
+    }
+
+    /// What is refused with the space of now.
+    package struct Refusals: Sendable {
+        package var adding: EngineError?
+        package var removing: EngineError?
+
+        package init() {}
+    }
+
+    /// May block for as long as the system takes to tell.
+    package var refusals: Refusals {
+        var refusals = Refusals()
+        guard let available = availableByteCount(), available < reservedByteCount else { return refusals }
+        let error = EngineError(.noSpace, "the disk of the key-value store has \(available) bytes left")
+        refusals.adding = error
+        if available < reservedByteCount / 4 { refusals.removing = error }
+        return refusals
+    }
+
+    /// Those of a batch that may be written; each of the others goes to `refuse`. May block for as long as the system takes to tell.
+    func admit(_ batch: [PendingWrite], refuse: (PendingWrite, EngineError) -> Void) -> [PendingWrite] {
+        let refusals = refusals
+        guard refusals.adding != nil else { return batch }
+        return batch.filter { write in
+            guard let error = write.operation.payload.onlyRemoves ? refusals.removing : refusals.adding else { return true }
+            refuse(write, error)
+            return false
+        }
+    }
+}

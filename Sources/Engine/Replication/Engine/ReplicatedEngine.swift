@@ -1,0 +1,259 @@
+import BodyIdentity
+package import BodyReplication
+package import Engines
+package import FileAccess
+package import MetadataState
+package import NIOCore
+package import NIOPosix
+import Raft
+package import ReplicaCore
+import Synchronization
+
+/// How a `ReplicatedEngine` is opened.
+package struct ReplicatedMetadataEngineConfiguration: Sendable {
+    package var node: RaftNodeConfiguration
+    /// The directory of the bodies of large objects (`mx_path`). Absolute.
+    package var objectDataPath: String
+    /// Threads that read the store where the disk may be needed.
+    package var readThreadCount = 4
+    package var bodyThreadCount = 8
+    /// `write_quorum`: how far strong writes must have gone.
+    package var writeLevel = WriteLevel.majority
+    /// For as long a call waits for a quorum (`request_timeout_ms`).
+    package var requestTimeoutMilliseconds: UInt64 = 10_000
+    package var bodyExchange = BodyExchangeSettings()
+    package var bodyKeeper = BodyKeeperSettings()
+    /// Writes other than deletions are refused while the file system of the store has less than this free, in bytes.
+    package var reservedByteCount: UInt64 = 256 << 20
+    /// Milliseconds UTC.
+    package var clock: @Sendable () -> UInt64 = LocalEngineConfiguration.systemClock
+    /// Called once, when the stores are closed. It may block.
+    package var afterClosing: @Sendable () -> Void = {}
+
+    package init(node: RaftNodeConfiguration, objectDataPath: String) {
+        self.node = node
+        self.objectDataPath = objectDataPath
+    }
+}
+
+/// The engine of a node of a cluster (`engine_type: replicated`): every node takes every request, writes go through the Raft log, and
+/// reads are as fresh as they ask to be.
+///
+/// A write returns when it is durable as `write_quorum` says *and* applied here, so that its caller reads it here whatever the
+/// consistency. A write that a leader may have taken before it was lost is offered to the next one with the same session and number, and
+/// takes effect once; only when no quorum is found in time does it throw: `.unavailable` if it was given to no leader, else
+/// `.unknownOutcome`.
+package final class ReplicatedEngine: CoordinatedEngine {
+    package let publication: EnginePublication
+    package let bodies: any BodyStore
+    package let readThreads: NIOThreadPool
+    package let node: RaftNode
+
+    /// Which bodies this replica is missing, and what it has done about that.
+    package let keeper: BodyKeeper
+    /// Replaces the state of the cluster by that of a snapshot file.
+    package let restorer: SnapshotRestorer
+    private let files: NodeBodies
+    package let keyValuePath: String
+    package let fileSystem: any FileSystem
+    let supportedVersion: ClusterVersion
+    private let writeLevel: WriteLevel
+    private let timeout: UInt64
+    private let stamp: SharedStamp
+    private let space: SpaceWatch
+    private let clocks: ClockWatch
+    private let afterClosing: @Sendable () -> Void
+    private let closing = Mutex<Task<Void, Never>?>(nil)
+
+    /// Recovers the node's data. Blocks: not for event loops. `start` must follow, then `close`.
+    ///
+    /// - Throws: `RaftNodeError`, and `EngineError` of the store of bodies.
+    package init(_ configuration: ReplicatedMetadataEngineConfiguration) throws {
+        let (path, fileSystem) = (configuration.node.statePaths.keyValue, configuration.node.fileSystem)
+        let (timeout, logger) = (configuration.requestTimeoutMilliseconds, configuration.node.logger)
+        let reserve = SpaceReserve(reservedByteCount: configuration.reservedByteCount) {
+            try? fileSystem.availableByteCount(at: path)
+        }
+        let readThreads = NIOThreadPool(numberOfThreads: max(1, configuration.readThreadCount))
+        files = try NodeBodies(configuration, reserve: reserve, threads: readThreads)
+        let node = try RaftNode.open(configuration.node, bodies: files)
+        let clocks = ClockWatch(configuration.clock)
+        self.clocks = clocks
+        let stamp = SharedStamp(
+            ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
+        keeper = BodyKeeper(
+            node.bodies, publication: node.publication, settings: configuration.bodyKeeper,
+            onReport: { node.post(.event(.bodies($0))) }
+        ) { ids in
+            let operation = stamp.operation(.change(.abandonBodies(ids)))
+            let outcome: ProposalOutcome = await withCheckedContinuation { caller in
+                node.propose(operation.encoded, level: .majority, timeoutMilliseconds: timeout) { caller.resume(returning: $0) }
+            }
+            if case .committed(_, .change(.success)) = outcome { return true }
+            return false
+        }
+        let bodies = ReplicatedBodyStore(keeper, requirement: configuration.writeLevel == .all ? .all : .majority)
+        restorer = SnapshotRestorer(node, bodies: bodies, keyValuePath: path, fileSystem: fileSystem, logger: logger)
+        publication = node.publication
+        (self.node, self.bodies, self.readThreads, self.stamp, self.timeout) = (node, bodies, readThreads, stamp, timeout)
+        (keyValuePath, self.fileSystem) = (path, fileSystem)
+        supportedVersion = configuration.node.replica.version
+        writeLevel = configuration.writeLevel
+        afterClosing = configuration.afterClosing
+        space = SpaceWatch(reserve)
+        let replacements = ReplacementFiles(source: backupSource, threads: readThreads, logger: logger)
+        node.applier.takeFiles { await replacements.write($0, to: $1) }
+        readThreads.start()
+    }
+
+    /// Begins to talk to the peers. - Returns: the address where they reach this node.
+    package func start() async throws -> SocketAddress {
+        clocks.start(node)
+        let address = try await node.start()
+        space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
+        space.watchSnapshot(of: node, threads: readThreads)
+        keeper.start(on: node.loop)
+        return address
+    }
+
+    /// Hands leadership over, ends what waits and closes the stores. Idempotent; later calls throw `.unavailable`.
+    package func close() async {
+        let task = closing.withLock { closing in
+            let task = closing ?? Task { await shutDown() }
+            closing = task
+            return task
+        }
+        await task.value
+    }
+
+    private func shutDown() async {
+        space.stop()
+        clocks.stop()
+        restorer.cancel()
+        await keeper.close()
+        await node.close()
+        await restorer.close()
+        publication.close()
+        await files.close()
+        afterClosing()
+    }
+
+    /// The last entry of the log that reads on this node see; nil once it is closed.
+    package var appliedIndex: UInt64? { publication.appliedIndex }
+
+    package var time: TimeBounds { clocks.time }
+
+    /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
+    package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
+
+    package func canStore(_ feature: StoredFeature) -> Bool { node.clusterVersion >= feature.neededVersion }
+
+    // MARK: Writes
+
+    package func submit(
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) {
+        do throws(EngineError) { try space.admit(payload) } catch { return completion(.failure(error)) }
+        if node.clusterVersion < payload.neededVersion {
+            return completion(.failure(.olderMembers))
+        }
+        let level = consistency == .eventual ? .eventual : writeLevel
+        guard case .change(let change) = payload, let body = change.storedBody else {
+            return propose(payload, level, holders: holdersOfAll(payload), milliseconds: timeout, completion: completion)
+        }
+        let deadline = BootClock.now.adding(milliseconds: timeout)
+        propose(payload, level, holders: bodies.takeHolders(of: body.id), milliseconds: timeout) { [self] result in
+            guard result.isMissingHolders else { return completion(result) }
+            Task { completion(await offerAgain(payload, referringTo: body, level, until: deadline)) }
+        }
+    }
+
+    /// The nodes that hold every stored body of a transaction.
+    private func holdersOfAll(_ payload: MetadataOperation.Payload) -> [UInt64] {
+        guard case .transaction(let changes) = payload else { return [] }
+        let holders = changes.compactMap { $0.storedBody }.map { Set(bodies.takeHolders(of: $0.id)) }
+        return (holders.dropFirst().reduce(holders.first ?? []) { $0.intersection($1) }).sorted()
+    }
+
+    func propose(
+        _ payload: MetadataOperation.Payload, _ level: WriteLevel, holders: [UInt64] = [], milliseconds: UInt64,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) {
+        var operation = stamp.operation(payload)
+        operation.bodyHolders = holders
+        if node.clusterVersion < .changeFeed { operation.cause = nil }
+        let begin = BootClock.now
+        node.propose(operation.encoded, level: level, timeoutMilliseconds: milliseconds) { [metrics = node.metrics] outcome in
+            metrics.wrote(nanoseconds: Int64(clamping: BootClock.now.nanoseconds - begin.nanoseconds))
+            completion(outcome.result)
+        }
+    }
+
+    // MARK: Reads
+
+    package func viewAtHand(_ options: ReadOptions) throws(EngineError) -> EngineView? {
+        guard case .eventual = options.consistency, !node.isRemoved else { return nil }
+        let view = try publication.view()
+        return view.applied.index >= options.minimumIndex ? view : nil
+    }
+
+    package func awaitRead(
+        _ options: ReadOptions, completion: @escaping @Sendable (Result<ReadOptions, EngineError>) -> Void
+    ) {
+        let (begin, metrics) = (BootClock.now, node.metrics)
+        node.awaitRead(options, timeoutMilliseconds: timeout) { outcome in
+            metrics.confirmedRead(nanoseconds: Int64(clamping: BootClock.now.nanoseconds - begin.nanoseconds))
+            switch outcome {
+            case .ready(let index): completion(.success(ReadOptions(.eventual, minimumIndex: index.rawValue)))
+            case .failed(let failure): completion(.failure(EngineError(failure)))
+            }
+        }
+    }
+}
+
+/// Gives each operation of this node its number and time.
+private final class SharedStamp: Sendable {
+    private let stamp: Mutex<ProposalStamp>
+
+    init(_ stamp: ProposalStamp) { self.stamp = Mutex(stamp) }
+
+    func operation(_ payload: MetadataOperation.Payload) -> MetadataOperation { stamp.withLock { $0.operation(payload) } }
+}
+
+extension ProposalOutcome {
+    /// What `CoordinatedEngine.write` answers.
+    var result: Result<MetadataOutcome?, EngineError> {
+        switch self {
+        case .committed(_, let outcome): return .success(outcome)
+        case .accepted: return .success(nil)
+        case .refused(.stopped(.removed)): return .failure(.removedNode)
+        case .refused(let rejection):
+            let code: EngineError.Code =
+                switch rejection {
+                case .tooLarge: .limitExceeded
+                case .overloaded, .timedOut, .notMember: .timeout
+                case .stopped, .storeDamaged: .unavailable
+                }
+            return .failure(EngineError(code, "\(rejection)"))
+        case .unknown(let doubt):
+            return .failure(EngineError(doubt == .timedOut ? .unknownTimeout : .unknownOutcome, "\(doubt)"))
+        }
+    }
+}
+
+extension EngineError {
+    init(_ failure: ReadFailure) {
+        if failure == .stopped(.removed) {
+            self = .removedNode
+            return
+        }
+        let code: EngineError.Code =
+            switch failure {
+            case .tooStale, .behind: .staleRead
+            case .overloaded, .timedOut, .notMember: .timeout
+            case .stopped, .storeDamaged: .unavailable
+            }
+        self.init(code, "\(failure)")
+    }
+}

@@ -1,0 +1,360 @@
+import Backup
+import BodyIdentity
+import BodyReplication
+import Engines
+import FileAccess
+import Logging
+import MetadataState
+import NIOCore
+import NIOPosix
+import Raft
+import ReplicaCore
+import Synchronization
+
+/// Replaces the state of the running cluster by that of a snapshot file on this node, one at a time.
+///
+/// ```
+///   verify ─► begin (nothing is deleted from here on) ─► who has which bodies? ─► send what is missing, and the state ─► replace
+///                └── any failure: cancel; nothing has changed
+/// ```
+///
+/// What blocks runs on a thread of its own.
+package final class SnapshotRestorer: Sendable {
+    private struct State {
+        var progress: RestoreProgress?
+        var task: Task<Result<RestoredSnapshot, RestoreError>, Never>?
+        var isClosed = false
+    }
+
+    /// Bytes that are read at once.
+    private static let chunkByteCount = 256 << 10
+    /// For so long a member may take to say what it has; it may be behind by so much.
+    private static let memberMilliseconds: UInt64 = 15_000
+    /// For the beginning and the end.
+    private static let stepMilliseconds: UInt64 = 30_000
+    private static let cancelRetrySeconds = 1
+    /// Each replica makes a store of the file, and this one before it knows that it was done.
+    private static let replaceMilliseconds: UInt64 = 3_600_000
+
+    private let node: RaftNode
+    private let bodies: ReplicatedBodyStore
+    private let keyValuePath: String
+    private let fileSystem: any FileSystem
+    private let logger: Logger
+    private let state = Mutex(State())
+
+    init(_ node: RaftNode, bodies: ReplicatedBodyStore, keyValuePath: String, fileSystem: any FileSystem, logger: Logger) {
+        self.node = node
+        self.bodies = bodies
+        self.keyValuePath = keyValuePath
+        self.fileSystem = fileSystem
+        self.logger = logger
+    }
+
+    /// Of the one that began last; nil: none has.
+    package var progress: RestoreProgress? { state.withLock { $0.progress } }
+
+    /// Begins. - Throws: `.busy`, `.stopped`.
+    @discardableResult
+    package func start(_ path: String) throws(RestoreError) -> Task<Result<RestoredSnapshot, RestoreError>, Never> {
+        try state.withLock { state throws(RestoreError) in
+            if state.isClosed { throw .stopped }
+            if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.path) }
+            state.progress = RestoreProgress(path: path)
+            let task = Task { await run(path) }
+            state.task = task
+            return task
+        }
+    }
+
+    /// Gives up what is under way, if it can be, and refuses others.
+    func cancel() {
+        state.withLock { state in
+            state.isClosed = true
+            return state.task
+        }?.cancel()
+    }
+
+    /// Returns when nothing is under way. What has been proposed has its outcome when the node is closed.
+    func close() async {
+        cancel()
+        _ = await state.withLock { $0.task }?.value
+    }
+
+    private func change(_ body: (inout RestoreProgress) -> Void) {
+        state.withLock { state in
+            if var progress = state.progress {
+                body(&progress)
+                state.progress = progress
+            }
+        }
+    }
+
+    private func enter(_ phase: RestoreProgress.Phase, byteCount: UInt64 = 0) {
+        change { progress in
+            progress.state = .running(phase)
+            (progress.doneByteCount, progress.byteCount) = (0, byteCount)
+        }
+    }
+
+    private func did(_ byteCount: Int) { change { $0.doneByteCount += UInt64(byteCount) } }
+
+    // MARK: One restore
+
+    private func run(_ path: String) async -> Result<RestoredSnapshot, RestoreError> {
+        logger.notice("Restoring a snapshot", metadata: ["path": "\(path)"])
+        let threads = NIOThreadPool(numberOfThreads: 1)
+        threads.start()
+        let result: Result<RestoredSnapshot, RestoreError>
+        do throws(RestoreError) {
+            result = .success(try await verify(path, on: threads))
+        } catch { result = .failure(error) }
+        try? await threads.shutdownGracefully()
+        switch result {
+        case .success(let restored):
+            change { $0.state = .done(entry: restored.entry) }
+            logger.notice(
+                "A snapshot was restored",
+                metadata: ["path": "\(path)", "id": "\(restored.file.end.id)", "entry": "\(restored.entry)"])
+        case .failure(let error):
+            change { $0.state = .failed(error) }
+            logger.error("Failed to restore a snapshot", metadata: ["path": "\(path)", "error": "\(error)"])
+        }
+        return result
+    }
+
+    private func verify(_ path: String, on threads: NIOThreadPool) async throws(RestoreError) -> RestoredSnapshot {
+        let (fileSystem, keyValuePath) = (fileSystem, keyValuePath)
+        let file = try await blocking(threads) { () throws(BackupError) in
+            try OpenedBackup(opening: path, fileSystem: fileSystem)
+        }
+        change { progress in
+            progress.id = file.end.id
+            progress.byteCount = file.header.fileByteCount
+        }
+        let status = await node.status()
+        let needed = max(ClusterVersion.restores.rawValue, file.header.stateVersion)
+        guard status.version >= needed else { throw .version(status.version, needed: needed) }
+        guard file.header.index <= status.applied.index else {
+            throw .younger(path: path, index: file.header.index, applied: status.applied.index)
+        }
+        let state = try await blocking(threads) { [self] () throws(BackupError) in
+            try file.verify { did($0) }
+            // Twice: beside the state, and as the next one.
+            try BackupError.requireSpace(2 * file.header.storeByteCount, at: keyValuePath, fileSystem)
+            return try ExportedState(of: file, besideStoreAt: keyValuePath, fileSystem: fileSystem)
+        }
+        let result: Result<RestoredSnapshot, RestoreError>
+        do throws(RestoreError) {
+            result = .success(try await restore(file, state, on: threads))
+        } catch { result = .failure(error) }
+        _ = await threads.runBlocking { state.remove() }
+        return try result.get()
+    }
+
+    private func restore(
+        _ file: OpenedBackup, _ state: ExportedState, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> RestoredSnapshot {
+        let id = RestoreID(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        var attempt = RestoreAttempt(id, in: await node.bodies.members())
+        var result = Result<UInt64, RestoreError>.failure(.stopped)
+        steps: while let step = attempt.step {
+            switch step {
+            case .propose(let change):
+                let outcome = await propose(change)
+                attempt.proposed(outcome)
+                if case .cancel = change {
+                    if attempt.step == step, await !waitToRetry(outcome) { break steps }
+                } else {
+                    result = Self.entry(of: outcome)
+                }
+            case .prepare:
+                do throws(RestoreError) { try await prepare(file, state, &attempt, on: threads) } catch {
+                    result = .failure(error)
+                    attempt.failed()
+                }
+            case .discard(let ids):
+                node.bodies.discardEverywhere(ids)
+                node.bodies.ledger.discarded(ids)
+                attempt.discarded()
+            }
+        }
+        return RestoredSnapshot(file: file.summary, entry: try result.get())
+    }
+
+    /// - Returns: false: the server is stopping, and its next start ends the preparation.
+    private func waitToRetry(_ outcome: ProposalOutcome) async -> Bool {
+        if state.withLock({ $0.isClosed }) { return false }
+        logger.warning("The end of the restore is not committed yet; retrying", metadata: ["outcome": "\(outcome)"])
+        // The task may be cancelled, which must not hurry this.
+        await Task { try? await Task.sleep(for: .seconds(Self.cancelRetrySeconds)) }.value
+        return true
+    }
+
+    private func propose(_ step: RestoreStep) async -> ProposalOutcome {
+        let node = node
+        let milliseconds = if case .replace = step { Self.replaceMilliseconds } else { Self.stepMilliseconds }
+        return await withCheckedContinuation { caller in
+            node.propose(step.encoded(), kind: .restore, level: .majority, timeoutMilliseconds: milliseconds) {
+                caller.resume(returning: $0)
+            }
+        }
+    }
+
+    private static func entry(of outcome: ProposalOutcome) -> Result<UInt64, RestoreError> {
+        switch (outcome, outcome.result) {
+        case (.committed(let index, .change(.success)), _): return .success(index.rawValue)
+        case (.committed(_, .change(.failure(let error))), _), (.refused, .failure(let error)): return .failure(.refused(error))
+        case (.unknown, .failure(let error)): return .failure(.unknown(error))
+        case (.committed, _), (.accepted, _), (.refused, _), (.unknown, _):
+            preconditionFailure("a step of a restore is one change, committed or not")
+        }
+    }
+
+    private func prepare(
+        _ file: OpenedBackup, _ state: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+    ) async throws(RestoreError) {
+        let missing = try await compare(state, with: file, &attempt, on: threads)
+        let body = try await send(file, missing, &attempt, on: threads)
+        if Task.isCancelled { throw .stopped }
+        enter(.applying)
+        attempt.prepared(
+            body, snapshot: file.end.digest, index: LogIndex(file.header.index), digest: file.header.digest)
+    }
+
+    // MARK: Bodies
+
+    /// - Returns: how long the bodies are that no quorum has. - Throws: `.absent`, if those are not in the file.
+    private func compare(
+        _ state: ExportedState, with file: OpenedBackup, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> [BodyID: UInt64] {
+        enter(.comparing, byteCount: file.header.figures.bodyBytes)
+        var missing: [BodyID: UInt64] = [:]
+        var last: BodyID?
+        while true {
+            let after = last
+            let page = try await blocking(threads) { () throws(BackupError) in try state.bodies(after: after) }
+            guard let end = page.last else { break }
+            let ids = Set(try await missingBodies(of: page.map(\.id), &attempt))
+            for body in page {
+                if ids.contains(body.id) { missing[body.id] = body.length }
+                did(Int(clamping: body.length))
+            }
+            last = end.id
+            if Task.isCancelled { throw .stopped }
+        }
+        guard missing.isEmpty || file.header.hasBodies else {
+            throw .absent(path: file.path, bodies: UInt64(missing.count), bytes: missing.values.reduce(0, +))
+        }
+        return missing
+    }
+
+    /// - Returns: those that no quorum has.
+    private func missingBodies(of ids: [BodyID], _ attempt: inout RestoreAttempt) async throws(RestoreError) -> [BodyID] {
+        let answers = await node.bodies.holdings(ids, of: attempt.members, for: attempt.id, within: Self.memberMilliseconds)
+        let missing = attempt.heard(answers, about: ids)
+        guard !attempt.hasTooManyHolders else {
+            throw .refused(
+                EngineError(.unavailable, "the bodies are on too many different sets of members; wait for repairs"))
+        }
+        return missing
+    }
+
+    /// Sends the bodies that are missing, then the state. - Returns: the body that the state is.
+    private func send(
+        _ file: OpenedBackup, _ missing: [BodyID: UInt64], _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> StoredBody {
+        enter(.sending, byteCount: missing.values.reduce(0, +) + file.stateByteCount)
+        if !missing.isEmpty { try await sendBodies(of: file, missing, &attempt, on: threads) }
+        let body = try await sendState(of: file, &attempt, on: threads)
+        // What was sent counts where nothing is deleted any more.
+        for start in stride(from: 0, to: attempt.sent.count, by: BodyMessage.holdsCountMax) {
+            let ids = Array(attempt.sent[start..<min(start + BodyMessage.holdsCountMax, attempt.sent.count)])
+            guard try await missingBodies(of: ids, &attempt).isEmpty else {
+                throw .refused(EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
+            }
+        }
+        return body
+    }
+
+    /// Reads a file's sections on a thread.
+    private final class Sections: Sendable {
+        private let sections: Mutex<BackupSections>
+
+        init(of file: OpenedBackup) { sections = Mutex(BackupSections(of: file)) }
+
+        func next() throws(BackupError) -> BackupSections.Section? {
+            try sections.withLock { sections throws(BackupError) in try sections.next() }
+        }
+
+        func read() throws(BackupError) -> [UInt8]? {
+            try sections.withLock { sections throws(BackupError) in try sections.read() }
+        }
+    }
+
+    private func sendBodies(
+        of file: OpenedBackup, _ missing: [BodyID: UInt64], _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+    ) async throws(RestoreError) {
+        let sections = Sections(of: file)
+        while let section = try await blocking(threads, { () throws(BackupError) in try sections.next() }) {
+            let read = { [self] () async throws(RestoreError) -> [UInt8]? in
+                try await blocking(threads) { () throws(BackupError) in try sections.read() }
+            }
+            guard case .body(let body) = section, missing[body.id] == body.length else {
+                while try await read() != nil {}
+                continue
+            }
+            attempt.sent.append(body.id)
+            _ = try await send(copyOf: body.id, read)
+        }
+        guard attempt.sent.count == missing.count else {
+            throw .file(.damaged(path: file.path, reason: "it lacks bodies that its state refers to"))
+        }
+    }
+
+    private func sendState(
+        of file: OpenedBackup, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> StoredBody {
+        var offset: UInt64 = 0
+        let body = try await send(copyOf: nil) { [self] () async throws(RestoreError) in
+            let (place, count) = (offset, Int(min(UInt64(Self.chunkByteCount), file.stateByteCount - offset)))
+            guard count > 0 else { return nil }
+            let bytes = try await blocking(threads) { () throws(BackupError) in try file.bytes(at: place, byteCount: count) }
+            guard bytes.count == count else {
+                throw .file(.cutShort(path: file.path, byteCount: place, expected: file.header.fileByteCount))
+            }
+            offset += UInt64(count)
+            return bytes
+        }
+        attempt.sent.append(body.id)
+        return body
+    }
+
+    /// - Parameter id: nil: a new body.
+    private func send(
+        copyOf id: BodyID?, _ read: () async throws(RestoreError) -> [UInt8]?
+    ) async throws(RestoreError) -> StoredBody {
+        let writer: any ObjectBodyWriter
+        do throws(EngineError) { writer = try await bodies.makeWriter(restoring: id) } catch { throw .refused(error) }
+        do throws(RestoreError) {
+            while let bytes = try await read() {
+                if Task.isCancelled { throw .stopped }
+                do throws(EngineError) { try await writer.write(ByteBuffer(bytes: bytes)) } catch { throw .refused(error) }
+                did(bytes.count)
+            }
+            do throws(EngineError) { return try await writer.finish() } catch { throw .refused(error) }
+        } catch {
+            await writer.abort()
+            throw error
+        }
+    }
+
+    private func blocking<Value: Sendable>(
+        _ threads: NIOThreadPool, _ work: @escaping @Sendable () throws(BackupError) -> Value
+    ) async throws(RestoreError) -> Value {
+        do throws(BackupError) { return try await BackupError.blocking(on: threads, work) } catch {
+            if case .stopped = error { throw .stopped }
+            throw .file(error)
+        }
+    }
+}

@@ -1,0 +1,194 @@
+import Engines
+import MetadataState
+
+extension MetadataEngine {
+    // MARK: Reading
+
+    /// Returns an object's metadata without its content.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key.
+    ///   - bucket: An existing bucket.
+    ///   - versionID: The version to read, or `nil` for the newest.
+    ///   - consistency: How recent the state must be.
+    /// - Throws: ``MetadataError/Code/noSuchKey``, ``MetadataError/Code/noSuchVersion``, ``MetadataError/Code/noSuchBucket``.
+    public func headObject(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, consistency: ReadConsistency = .linearizable
+    ) async throws(MetadataError) -> Object {
+        try await core.reading { () async throws(EngineError) in
+            let request = GetObject(
+                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
+                read: ReadOptions(consistency))
+            return Object(key, try await engine.headObject(request))
+        }
+    }
+
+    /// Returns an object with its content, or with the description of its external content.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key.
+    ///   - bucket: An existing bucket.
+    ///   - versionID: The version to read, or `nil` for the newest.
+    ///   - consistency: How recent the state must be.
+    ///   - byteCountMax: The size limit. A larger object fails with ``MetadataError/Code/limitExceeded``; read it with
+    ///     ``getObjectReader(_:in:versionID:consistency:)`` instead.
+    /// - Throws: The errors of ``headObject(_:in:versionID:consistency:)``, or ``MetadataError/Code/corruption`` if the content
+    ///   is damaged. Damaged bytes are never returned.
+    public func getObject(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, consistency: ReadConsistency = .linearizable,
+        byteCountMax: Int = 64 << 20
+    ) async throws(MetadataError) -> (object: Object, body: ObjectBody) {
+        let reader = try await getObjectReader(key, in: bucket, versionID: versionID, consistency: consistency)
+        return (reader.object, try await reader.readAll(byteCountMax: byteCountMax))
+    }
+
+    /// Opens an object for reading in pieces. The reader keeps working even if the object is replaced or deleted.
+    public func getObjectReader(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, consistency: ReadConsistency = .linearizable
+    ) async throws(MetadataError) -> ObjectReader {
+        try await core.reading { () async throws(EngineError) in
+            let request = GetObject(
+                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
+                read: ReadOptions(consistency))
+            let found = try await engine.getObjectReader(request)
+            return ObjectReader(key, found.info, found.body)
+        }
+    }
+
+    // MARK: Writing
+
+    /// Writes an object, or a new version of it.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key, 1 to 1,024 bytes.
+    ///   - bucket: An existing bucket.
+    ///   - body: The object's content, or a reference to it.
+    ///   - attributes: The object's attributes. Nothing is inherited from the previous version.
+    ///   - condition: A condition that the current object must meet, or `nil` to write unconditionally.
+    /// - Returns: The identity of the new version.
+    /// - Throws: The condition's error, ``MetadataError/Code/noSuchBucket``, ``MetadataError/Code/limitExceeded`` or
+    ///   ``MetadataError/Code/invalidArgument``.
+    @discardableResult
+    public func putObject(
+        _ key: String, in bucket: String, _ body: ObjectBody, attributes: ObjectAttributes = ObjectAttributes(),
+        if condition: WriteCondition? = nil
+    ) async throws(MetadataError) -> WrittenVersion {
+        guard case .bytes(let bytes) = body, bytes.count > VersionBody.inlineByteCountMax else {
+            let content = try StoredContent(body)
+            return try await put(key, bucket, content, attributes, condition)
+        }
+        var upload = Upload(to: engine)
+        do throws(MetadataError) {
+            try await upload.write(bytes)
+            return try await put(key, bucket, try await upload.finish(), attributes, condition)
+        } catch {
+            await upload.abort()
+            throw error
+        }
+    }
+
+    /// Writes an object of any size from a sequence of pieces. Only a few pieces are in memory at a time.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key, 1 to 1,024 bytes.
+    ///   - bucket: An existing bucket.
+    ///   - pieces: The content, in pieces of any size. If the sequence throws, nothing is written.
+    ///   - attributes: The object's attributes.
+    ///   - condition: A condition that the current object must meet, or `nil` to write unconditionally.
+    /// - Throws: A ``MetadataError``, as ``putObject(_:in:_:attributes:if:)`` does, or any error that `pieces` throws.
+    @discardableResult
+    public func putObject<Pieces: AsyncSequence>(
+        _ key: String, in bucket: String, pieces: Pieces, attributes: ObjectAttributes = ObjectAttributes(),
+        if condition: WriteCondition? = nil
+    ) async throws -> WrittenVersion where Pieces.Element == [UInt8] {
+        var upload = Upload(to: engine)
+        do {
+            for try await piece in pieces { try await upload.write(piece) }
+            return try await put(key, bucket, try await upload.finish(), attributes, condition)
+        } catch {
+            await upload.abort()
+            throw error
+        }
+    }
+
+    private func put(
+        _ key: String, _ bucket: String, _ content: StoredContent, _ attributes: ObjectAttributes, _ condition: WriteCondition?
+    ) async throws(MetadataError) -> WrittenVersion {
+        try await core.writing { () async throws(EngineError) in
+            let request = try PutObject(key, in: bucket, content, attributes, condition, owner: core.owner)
+            return WrittenVersion(try await engine.write(request))
+        }
+    }
+
+    /// Deletes an object, or hides it if the bucket is versioned. Deleting an object that does not exist is not an error.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key.
+    ///   - bucket: An existing bucket.
+    ///   - versionID: A single version to delete permanently, or `nil` to delete the object.
+    ///   - condition: A condition that the current object must meet, or `nil` to delete unconditionally.
+    @discardableResult
+    public func deleteObject(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, if condition: WriteCondition? = nil
+    ) async throws(MetadataError) -> DeletedVersion {
+        try await core.writing { () async throws(EngineError) in
+            let request = DeleteObject(
+                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value, owner: core.owner,
+                conditions: WriteConditions(condition))
+            return DeletedVersion(try await engine.write(request))
+        }
+    }
+
+    /// Replaces the tags of an object's newest version, and leaves the rest of it unchanged.
+    public func setObjectTags(
+        _ tags: [String: String], of key: String, in bucket: String
+    ) async throws(MetadataError) {
+        try await core.writing { () async throws(EngineError) in
+            _ = try await engine.write(
+                SetObjectTagging(bucket: BucketReference(bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
+        }
+    }
+}
+
+/// The version that a write created.
+public struct WrittenVersion: Sendable, Hashable {
+    public var versionID: VersionID
+    public var etag: ETag
+    /// The time of the write, in milliseconds since the Unix epoch.
+    public var modifiedMilliseconds: UInt64
+
+    init(_ result: PutObjectResult) {
+        versionID = VersionID(result.versionID)
+        etag = ETag(result.etag)
+        modifiedMilliseconds = result.lastModifiedMilliseconds
+    }
+}
+
+/// The result of a deletion.
+public struct DeletedVersion: Sendable, Hashable {
+    /// The deleted version or the new delete marker. It is `nil` if the bucket has never had versioning enabled.
+    public var versionID: VersionID?
+    /// Whether the deletion created or removed a delete marker.
+    public var isDeleteMarker: Bool
+
+    init(_ result: DeleteObjectResult) {
+        versionID = result.versionID.map { VersionID($0) }
+        isDeleteMarker = result.isDeleteMarker
+    }
+}
+
+extension ObjectKey {
+    init(_ text: String) throws(EngineError) { try self.init(Array(text.utf8)) }
+}
+
+extension PutObject {
+    convenience init(
+        _ key: String, in bucket: String, _ content: StoredContent, _ attributes: ObjectAttributes,
+        _ condition: WriteCondition?,
+        owner: Owner
+    ) throws(EngineError) {
+        self.init(
+            bucket: BucketReference(bucket), key: try ObjectKey(key), body: content.body, etag: content.etag,
+            attributes: attributes.stored, owner: owner, conditions: WriteConditions(condition))
+    }
+}

@@ -1,0 +1,70 @@
+package import Backup
+import Engines
+import MetadataState
+
+/// A file that contains the state of an engine.
+public struct Snapshot: Sendable, Hashable {
+    public var path: String
+    /// The digest of the file, as 32 hexadecimal digits.
+    public var id: String
+    public var byteCount: UInt64
+    /// The index of the last operation that the snapshot includes.
+    public var index: UInt64
+    public var bucketCount: UInt64
+    public var objectCount: UInt64
+    /// Whether the snapshot includes the bodies larger than 128 KiB.
+    public var hasBodies: Bool
+
+    init(_ file: BackupFile) {
+        path = file.path
+        id = file.end.id
+        byteCount = file.header.fileByteCount
+        index = file.header.index
+        bucketCount = file.header.figures.buckets
+        objectCount = file.header.figures.objects
+        hasBodies = file.header.hasBodies
+    }
+}
+
+extension MetadataEngine {
+    /// Saves all acknowledged writes to a new file on this machine, at 32 MiB per second. Reads and writes continue meanwhile.
+    ///
+    /// - Parameters:
+    ///   - path: A path that ends in `.snap`. The directory must exist, and the file must not.
+    ///   - withBodies: Includes bodies over 128 KiB. Without them, the file can restore only a cluster that still has them.
+    /// - Throws: ``MetadataError/Code/busy`` while another snapshot is being written, ``MetadataError/Code/noSpace``, or
+    ///   ``MetadataError/Code/invalidArgument`` if the path is unsuitable.
+    public func createSnapshot(at path: String, withBodies: Bool = true) async throws(MetadataError) -> Snapshot {
+        // A node that lags does not have the last writes yet that others have acknowledged.
+        _ = try await answering { () async throws(EngineError) in try await engine.index(of: .linearizable) }
+        do throws(BackupError) {
+            return Snapshot(
+                try await core.exporter.create(BackupRequest(path: AbsolutePath.of(path), withData: withBodies)))
+        } catch { throw MetadataError(error) }
+    }
+}
+
+extension EngineConfiguration {
+    /// Creates a new engine's directory from a snapshot. No engine may be open on the directory.
+    ///
+    /// The result is a single node, even if the snapshot came from a cluster. If you open it as the only node of a ``cluster``,
+    /// it bootstraps a new cluster with the restored data.
+    ///
+    /// - Parameter path: A file created by ``MetadataEngine/createSnapshot(at:withBodies:)`` or `rustfs-admin`. It must include
+    ///   the large bodies, if there are any.
+    /// - Throws: ``MetadataError/Code/unusableSnapshot``, or ``MetadataError/Code/invalidArgument`` if the directory is not
+    ///   empty. A failed restore leaves nothing behind.
+    @discardableResult
+    public func restore(fromSnapshot path: String) async throws(MetadataError) -> Snapshot {
+        do throws(BackupError) { return Snapshot(try await restoring.run(AbsolutePath.of(path))) } catch {
+            throw MetadataError(error)
+        }
+    }
+
+    package var restoring: BackupRestore {
+        BackupRestore(
+            to: BackupRestore.Target(
+                dataDirectory: directory, keyValuePath: paths.keyValue, objectDataPath: paths.objectData,
+                otherPaths: [paths.log, paths.snapshots]), logger: logger)
+    }
+}

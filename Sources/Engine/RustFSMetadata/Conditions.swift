@@ -1,0 +1,46 @@
+import MetadataState
+
+/// How recent the state that serves a read must be.
+public enum ReadConsistency: Sendable, Hashable {
+    /// The read sees every write that any node acknowledged before the read began.
+    case linearizable
+    /// The read sees every write that was acknowledged more than the given number of milliseconds ago.
+    case boundedStaleness(milliseconds: UInt64)
+    /// The read sees this node's state, however old it is. It needs no quorum and never waits for one.
+    case eventual
+}
+
+/// A condition that an object must meet for a write to succeed. It is checked atomically with the write, so two writes that
+/// exclude each other never both succeed.
+public enum WriteCondition: Sendable, Hashable {
+    /// The object must not exist. Otherwise the write throws ``MetadataError/Code/preconditionFailed``.
+    case absent
+    /// The object must exist. Otherwise the write throws ``MetadataError/Code/noSuchKey``.
+    case present
+    /// The ETag must match. Throws ``MetadataError/Code/preconditionFailed`` if it differs, or ``MetadataError/Code/noSuchKey``
+    /// if the object does not exist.
+    case matches(ETag)
+}
+
+extension ReadOptions {
+    init(_ consistency: ReadConsistency) {
+        let wanted: ReadLevel =
+            switch consistency {
+            case .linearizable: .linearizable
+            case .boundedStaleness(let bound): .boundedStaleness(maxStalenessMilliseconds: bound)
+            case .eventual: .eventual
+            }
+        self.init(wanted)
+    }
+}
+
+extension WriteConditions {
+    init(_ condition: WriteCondition?) {
+        switch condition {
+        case nil: self.init()
+        case .absent: self.init(ifNoneMatch: [.any])
+        case .present: self.init(ifMatch: [.any])
+        case .matches(let etag): self.init(ifMatch: [.tag(etag.value)])
+        }
+    }
+}

@@ -1,0 +1,167 @@
+import Addresses
+import Engines
+import MetadataState
+import NIOCore
+import NIOPosix
+import Raft
+import ReplicaCore
+import Replication
+
+/// An engine that runs as one node of a cluster. Every node accepts every call and stores all metadata and bodies.
+///
+/// A write returns once a majority has it on disk and this node can read it. Reads are linearizable by default. The cluster is
+/// available while a majority of its nodes is running: if the leader fails, calls wait for a new one and then succeed.
+///
+/// The nodes may run in one process or in several. The nodes listed in the configuration bootstrap the cluster once they are
+/// open. Until then, calls throw ``MetadataError/Code/timeout``.
+public struct ReplicatedMetadataEngine: MetadataEngine {
+    public let core: EngineCore
+    /// The address at which the other nodes reach this one, as `host:port`.
+    public let address: String
+
+    private let replicated: ReplicatedEngine
+    private let nodeID: NodeID
+    private let timeout: Duration
+
+    /// Opens the node and starts connecting to its peers. It returns without waiting for a leader.
+    ///
+    /// - Parameter configuration: Must have a ``EngineConfiguration/cluster``. The directory of a ``LocalMetadataEngine``
+    ///   becomes the first node of a cluster and keeps all its data, provided that the other nodes start empty.
+    /// - Throws: ``MetadataError/Code/invalidConfiguration``; ``MetadataError/Code/inUse`` for the directory or the port;
+    ///   ``MetadataError/Code/corruption``, ``MetadataError/Code/ioError``, ``MetadataError/Code/noSpace``.
+    public init(_ configuration: EngineConfiguration) async throws(MetadataError) {
+        try configuration.check()
+        let cluster = try configuration.checkedCluster()
+        do {
+            let lock = try await NIOThreadPool.singleton.runIfActive { try EngineOpening.lock(configuration) }
+            let engine = try await EngineOpening.replicated(configuration, cluster)
+            core = EngineCore(engine, configuration, lock, isInCharge: { engine.node.isLeader }) { await engine.close() }
+            replicated = engine
+            (nodeID, timeout) = (NodeID(cluster.nodeID), cluster.requestTimeout)
+            var own = try NetworkAddress(parsing: cluster.ownAddress, emptyHost: nil)
+            do {
+                let bound = try await engine.start()
+                if own.port == 0 {
+                    own.port = bound.port ?? 0
+                    // Whoever joins is told of this node by the cluster.
+                    if !cluster.joins { try await Self.tell("\(own)", of: cluster.nodeID, engine, timeout) }
+                }
+            } catch {
+                await core.close()
+                throw error
+            }
+            address = "\(own)"
+        } catch { throw MetadataError(opening: error) }
+    }
+
+    /// Waits until this node can serve every call.
+    ///
+    /// After a new cluster elects its first leader, it needs about a second to enable transactions and the change feed. Earlier
+    /// writes are durable, but watches do not report them.
+    ///
+    /// - Throws: ``MetadataError/Code/timeout`` with the reason, or ``MetadataError/Code/unavailable`` if the node is closed,
+    ///   has been removed or has failed.
+    public func waitUntilReady(timeout: Duration = .seconds(60)) async throws(MetadataError) {
+        let end = ContinuousClock.now + timeout
+        while true {
+            let status = await replicated.node.status()
+            var obstacle = status.obstacle
+            if status.state == .stopped { throw MetadataError(.unavailable, obstacle ?? "the node has stopped") }
+            if obstacle == nil, ClusterVersion(status.version) < .changeFeed {
+                obstacle = EngineError.olderMembers.detail
+            }
+            guard let obstacle else { return }
+            guard .now < end, !Task.isCancelled else { throw MetadataError(.timeout, obstacle) }
+            try? await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    /// Has a cluster of one know where its node is.
+    private static func tell(
+        _ address: String, of node: UInt64, _ engine: ReplicatedEngine, _ timeout: Duration
+    ) async throws(MetadataError) {
+        try await carryOut(.changeAddress(NodeID(node), address: Array(address.utf8)), engine, timeout)
+    }
+}
+
+// MARK: - Members
+
+extension ReplicatedMetadataEngine {
+    /// Returns the status of the cluster. If the engine is closed, ``ReplicationStatus/obstacle`` says so.
+    public func replicationStatus() async -> ReplicationStatus { ReplicationStatus(await replicated.node.status()) }
+
+    /// Adds a node to the cluster. The node catches up before it becomes a voter, and the cluster keeps serving meanwhile.
+    ///
+    /// The new node must have been opened on an empty directory, with ``ClusterConfiguration/joins`` set.
+    ///
+    /// - Parameters:
+    ///   - id: An id that this cluster has never used.
+    ///   - address: The `host:port` at which the members reach the node.
+    /// - Throws: ``MetadataError/Code/membershipRefused`` or ``MetadataError/Code/busy``. After
+    ///   ``MetadataError/Code/outcomeUnknown`` the node may still be added; repeat the call to resume the change.
+    public func addNode(_ id: UInt64, address: String) async throws(MetadataError) {
+        do throws(AddressProblem) { _ = try NetworkAddress(ofPeer: address) } catch {
+            throw MetadataError(.invalidArgument, "the address '\(address)' \(error)")
+        }
+        try await carryOut(.add(try NodeID(checking: id), address: Array(address.utf8)))
+    }
+
+    /// Removes a node from the cluster. The node stops serving, and its id can never be reused.
+    ///
+    /// - Parameters:
+    ///   - id: The id of a member.
+    ///   - isForced: Proceeds even if too few other nodes are alive or hold all large bodies. Data only on this node is lost.
+    /// - Throws: ``MetadataError/Code/noSuchNode``, ``MetadataError/Code/membershipRefused``, ``MetadataError/Code/busy``.
+    public func removeNode(_ id: UInt64, isForced: Bool = false) async throws(MetadataError) {
+        try await carryOut(.remove(try NodeID(checking: id), isForced: isForced))
+    }
+
+    /// Makes another node the leader. Writes pause for a few milliseconds, but none fails.
+    ///
+    /// - Throws: ``MetadataError/Code/noSuchNode``, or ``MetadataError/Code/timeout`` if the node did not take over.
+    public func transferLeadership(to id: UInt64) async throws(MetadataError) {
+        try await carryOut(.transferLeadership(to: try NodeID(checking: id)))
+    }
+
+    /// Replaces the state on all nodes of the running cluster with a snapshot. Everything written since the snapshot is lost.
+    ///
+    /// - Parameter path: The path, on this machine, of a snapshot that was taken from this cluster.
+    /// - Throws: ``MetadataError/Code/unusableSnapshot`` or ``MetadataError/Code/busy``; ``MetadataError/Code/outcomeUnknown``
+    ///   if the restore may still complete.
+    public func restore(fromSnapshot path: String) async throws(MetadataError) {
+        do throws(RestoreError) { _ = try await replicated.restorer.start(AbsolutePath.of(path)).value.get() } catch {
+            throw MetadataError(error)
+        }
+    }
+
+    private func carryOut(_ command: OperatorCommand) async throws(MetadataError) {
+        try await Self.carryOut(command, replicated, timeout)
+        // A node that was removed learns nothing more.
+        if case .remove(nodeID, _) = command { return }
+        // So that this node's status has it, too. What the leader has done is done, if that fails.
+        _ = try? await replicated.index(of: .linearizable)
+    }
+
+    /// Whichever node leads does it. While none does, the command waits, as writes do.
+    private static func carryOut(
+        _ command: OperatorCommand, _ engine: ReplicatedEngine, _ timeout: Duration
+    ) async throws(MetadataError) {
+        let end = ContinuousClock.now + timeout
+        while true {
+            let left = max(.zero, end - .now)
+            switch await engine.node.ask(command, timeoutMilliseconds: UInt64(left.milliseconds)) {
+            case .done, .snapshot, .verified: return
+            case .refused(.notLeader) where left > .zero && !Task.isCancelled: try? await Task.sleep(for: .milliseconds(50))
+            case .refused(let refusal): throw MetadataError(refusal)
+            case .unknown(let doubt): throw MetadataError(doubt)
+            }
+        }
+    }
+}
+
+extension NodeID {
+    fileprivate init(checking id: UInt64) throws(MetadataError) {
+        guard id > 0 else { throw MetadataError(.invalidArgument, "0 is not a valid node id") }
+        self.init(id)
+    }
+}

@@ -1,0 +1,190 @@
+package import AdminDocuments
+package import HTTP1Server
+package import Logging
+import NIOCore
+import NIOHTTP1
+package import Telemetry
+
+/// What operators, load balancers and Prometheus ask a node.
+///
+/// Its pages (metrics, health, version, status) are for every client that reaches the address, but for web pages in a browser
+/// (`AdminHosts`). The operations of `AdminRoute` are for whom `AdminCredentials` lets in, and leave lines in the log (`AdminAudit`).
+package struct AdminService: HTTPRequestHandler {
+    private let version: String
+    private let metrics: PrometheusMetricsFactory
+    private let readiness: @Sendable () async -> Readiness
+    private let livenessFault: @Sendable () async -> String?
+    private let failures: FailureLog
+    /// Nil on a node that is no cluster's.
+    let cluster: (any ClusterAdministration)?
+    let snapshots: (any SnapshotAdministration)?
+    let access: (any AccessAdministration)?
+    let changes: (any ChangeFeed)?
+    let buckets: (any BucketAdministration)?
+    let credentials: AdminCredentials
+    let audit: AdminAudit
+
+    /// Whether a load balancer should send requests here.
+    package enum Readiness: Sendable, Equatable {
+        case ready
+        /// The reason is shown to every caller.
+        case notReady(String)
+
+        fileprivate var obstacle: String? { if case .notReady(let reason) = self { reason } else { nil } }
+    }
+
+    /// - Parameters:
+    ///   - readiness: asked at each `GET /health/ready`; it suspends, never blocks.
+    ///   - livenessFault: why a supervisor should restart the node; nil: it should not.
+    ///   - cluster: nil on a node that is no cluster's.
+    ///   - snapshots: nil where none can be written.
+    ///   - access: nil where there are no users.
+    ///   - changes: nil where there is no change feed.
+    ///   - buckets: nil where there are none.
+    ///   - logger: of the audit.
+    package init(
+        version: String, metrics: PrometheusMetricsFactory, readiness: @escaping @Sendable () async -> Readiness,
+        livenessFault: @escaping @Sendable () async -> String? = { nil },
+        cluster: (any ClusterAdministration)? = nil, snapshots: (any SnapshotAdministration)? = nil,
+        access: (any AccessAdministration)? = nil, changes: (any ChangeFeed)? = nil,
+        buckets: (any BucketAdministration)? = nil, credentials: AdminCredentials = .none, logger: Logger
+    ) {
+        self.version = version
+        self.metrics = metrics
+        self.readiness = readiness
+        self.livenessFault = livenessFault
+        failures = FailureLog(logger)
+        self.cluster = cluster
+        self.snapshots = snapshots
+        self.access = access
+        self.changes = changes
+        self.buckets = buckets
+        self.credentials = credentials
+        audit = AdminAudit(logger)
+    }
+
+    package func reply(to request: HTTPRequest) -> HTTPReply {
+        .later(holding: request.method == .GET ? HTTPResponsePiece.firstByteCountMax : 0) { await respond(to: request) }
+    }
+
+    package func respond(to request: HTTPRequest) async -> HTTPResponse {
+        let path = request.target.prefix { $0 != "?" && $0 != "#" }
+        guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all) }
+        guard request.method == .GET || request.method == .HEAD else {
+            var response = error(.methodNotAllowed, code: "MethodNotAllowed", "This path allows only GET and HEAD.", request)
+            response.headers.add(name: "Allow", value: "GET, HEAD")
+            return response
+        }
+        if let refusal = refusalOfHost(of: request) { return refusal }
+        switch page {
+        case .index: return reply(.ok, "text/plain; charset=utf-8", Array(index.utf8), request)
+        case .live: return health("live", or: "failed", because: await livenessFault(), request)
+        case .ready: return health("ready", or: "not ready", because: await readiness().obstacle, request)
+        case .status:
+            guard let cluster else { return error(AdminError.notInCluster, request) }
+            var status = await cluster.clusterStatus()
+            status.snapshotExport = snapshots?.export
+            status.restore = snapshots?.restore
+            status.programVersion = version
+            return json(.ok, status, request)
+        case .version: return json(.ok, ["name": "rustfs-metadata", "version": version], request)
+        case .metrics:
+            let accept = request.headers[canonicalForm: "Accept"].joined(separator: ",")
+            let format = ExpositionFormat.negotiate(accept: accept)
+            return reply(.ok, format.contentType, await metrics.exposition(format: format), request)
+        }
+    }
+
+    /// Nil: the request is for a host that no stranger's web page can have.
+    package func refusalOfHost(of request: HTTPRequest) -> HTTPResponse? {
+        guard let refusal = credentials.hosts.refusal(of: request) else { return nil }
+        audit.write(request, AuditEvent(action: "page"), nil, refusal.code)
+        return error(refusal, request)
+    }
+
+    package func nodeState() async -> NodeStateDocument {
+        var state = NodeStateDocument(version: version)
+        state.notReady = await readiness().obstacle
+        state.cluster = await cluster?.clusterStatus()
+        (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
+        return state
+    }
+
+    package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse {
+        let (status, code, message): (HTTPResponseStatus, String, String) =
+            switch reason {
+            case .malformedRequest: (.badRequest, "BadRequest", "This is not a valid HTTP request.")
+            case .requestLineTooLong: (.uriTooLong, "URITooLong", "The request line is too long.")
+            case .headersTooLarge: (.requestHeaderFieldsTooLarge, "HeadersTooLarge", "The headers are too large.")
+            case .tooManyHeaders: (.requestHeaderFieldsTooLarge, "TooManyHeaders", "There are too many headers.")
+            case .headTimeout: (.requestTimeout, "RequestTimeout", "The request did not arrive in time.")
+            }
+        let body = AdminJSON.encode(AdminErrorDocument(code: code, message: message))
+        return HTTPResponse(
+            status: status, headers: ["Content-Type": "application/json"], body: .bytes(ByteBuffer(bytes: body)),
+            closesConnection: true)
+    }
+}
+
+extension AdminService {
+    /// The paths that need no credentials.
+    package static let publicPaths = Page.allCases.map(\.rawValue)
+
+    private enum Page: String, CaseIterable {
+        case index = "/"
+        case live = "/health/live"
+        case ready = "/health/ready"
+        case version = "/version"
+        case status = "/metadata/status"
+        case metrics = "/metrics"
+    }
+
+    private var index: String {
+        """
+        rustfs-metadata \(version)
+
+        GET /console       the console, unless it is off or has an address of its own
+        GET /metrics       metrics for Prometheus
+        GET /health/live   200 unless a fault has stopped the node and a restart may help
+        GET /health/ready  200 while it serves S3, else 503
+        GET /version       the version as JSON
+        GET /metadata/status  the cluster as this node sees it, as JSON
+
+        With credentials (docs/admin-api.yaml):
+        \(AdminRoute.all.map { "\($0.method) \($0.path)" }.joined(separator: "\n"))
+
+        """
+    }
+
+    /// - Parameter fault: nil while all is well.
+    private func health(_ good: String, or bad: String, because fault: String?, _ request: HTTPRequest) -> HTTPResponse {
+        guard let fault else { return json(.ok, ["status": good], request) }
+        return json(.serviceUnavailable, ["status": bad, "reason": fault], request)
+    }
+
+    package func error(_ error: AdminError, _ request: HTTPRequest) -> HTTPResponse {
+        failures.write(
+            "admin", status: Int(error.status.code), code: error.code, cause: error.cause ?? error.message,
+            request: ["path": "\(request.target.prefix { $0 != "?" && $0 != "#" }.prefix(128))"])
+        var response = self.error(error.status, code: error.code, error.message, request)
+        response.headers.add(contentsOf: error.headers)
+        return response
+    }
+
+    func error(_ status: HTTPResponseStatus, code: String, _ message: String, _ request: HTTPRequest) -> HTTPResponse {
+        json(status, AdminErrorDocument(code: code, message: message), request)
+    }
+
+    private func json(_ status: HTTPResponseStatus, _ document: some Encodable, _ request: HTTPRequest) -> HTTPResponse {
+        reply(status, "application/json", AdminJSON.encode(document), request)
+    }
+
+    /// To HEAD the same head, with the length that GET's body would have.
+    func reply(_ status: HTTPResponseStatus, _ contentType: String, _ body: [UInt8], _ request: HTTPRequest)
+        -> HTTPResponse
+    {
+        HTTPResponse(
+            status: status, headers: ["Content-Type": contentType, "Cache-Control": "no-store"],
+            body: request.method == .HEAD ? .omitted(byteCount: UInt64(body.count)) : .bytes(ByteBuffer(bytes: body)))
+    }
+}

@@ -1,0 +1,34 @@
+import AdminDocuments
+import NIOHTTP1
+
+extension AdminRoute {
+    static let snapshot = AdminRoute(
+        .GET, "/metadata/snapshots", action: "snapshot-progress", parameters: ["lost_from"]
+    ) { call throws(AdminError) in
+        guard let start = Int(call.query["lost_from"] ?? "0"), start >= 0 else {
+            throw .malformed("lost_from must be a non-negative integer.")
+        }
+        guard var export = try call.snapshots.export else {
+            throw AdminError(
+                .notFound, "NoSnapshot",
+                "No snapshot has been requested since this node started. POST to this path to create one.")
+        }
+        if export.lostCount != nil { export.lost = try call.snapshots.lostObjects(from: start) }
+        return AdminJSON.encode(export)
+    }
+
+    /// Begins; how far it is `GET` tells.
+    static let createSnapshot = AdminRoute(
+        .POST, "/metadata/snapshots", action: "create-snapshot", hasBody: true
+    ) { call throws(AdminError) in
+        let fields = try RequestFields(call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost"])
+        let request = SnapshotFileRequest(
+            path: try fields.text("path"), withData: try fields.flag("with_data"),
+            rateMib: try fields.number("rate_mib", in: 1...100_000), consistency: try fields.choice("consistency"),
+            skipLost: try fields.flag("skip_lost"))
+        if request.skipLost == true, request.withData != true {
+            throw .malformed("skip_lost needs with_data, because no bodies are read without it.")
+        }
+        return AdminJSON.encode(try await call.snapshots.begin(request))
+    }
+}

@@ -1,0 +1,103 @@
+import Foundation
+
+/// The members of a request's JSON object (RFC 8259), read strictly: what is missing, of the wrong kind or not known is said by its name,
+/// so that nothing that was mistyped passes as if it had not been there.
+package struct RequestFields {
+    private enum Value: Decodable {
+        case integer(UInt64)
+        case text(String)
+        case flag(Bool)
+        case texts([String: String])
+        case other
+
+        init(from decoder: any Decoder) throws {
+            let container = try decoder.singleValueContainer()
+            // Truth values first: they must not pass as numbers.
+            if let flag = try? container.decode(Bool.self) {
+                self = .flag(flag)
+            } else if let number = try? container.decode(UInt64.self) {
+                self = .integer(number)
+            } else if let text = try? container.decode(String.self) {
+                self = .text(text)
+            } else if let texts = try? container.decode([String: String].self) {
+                self = .texts(texts)
+            } else {
+                self = .other
+            }
+        }
+    }
+
+    private let values: [String: Value]
+
+    /// - Parameter known: the names that the operation takes.
+    /// - Throws: `MalformedRequest`.
+    package init(_ bytes: [UInt8], known: [String]) throws(AdminError) {
+        let example = known.map { "\"\($0)\": …" }.joined(separator: ", ")
+        guard !bytes.isEmpty else { throw .malformed("The body is empty; it must be JSON: {\(example)}.") }
+        guard let values = try? JSONDecoder().decode([String: Value].self, from: Data(bytes)) else {
+            throw .malformed("The body is not a JSON object; it must be {\(example)}.")
+        }
+        for name in values.keys.sorted() where !known.contains(name) {
+            throw .malformed("The field '\(name.prefix(64))' is unknown; valid fields: \(known.joined(separator: ", ")).")
+        }
+        self.values = values
+    }
+
+    func nodeID(_ name: String) throws(AdminError) -> UInt64 {
+        switch values[name] {
+        case .integer(let id) where (1...UInt64(Int64.max)).contains(id): return id
+        case nil: throw .malformed("The field '\(name)' is missing; it must be a node id.")
+        case .integer, .text, .flag, .texts, .other:
+            throw .malformed("The field '\(name)' is not a node id: it must be a positive integer, without quotes.")
+        }
+    }
+
+    package func text(_ name: String) throws(AdminError) -> String {
+        switch values[name] {
+        case .text(let text): return text
+        case nil: throw .malformed("The field '\(name)' is missing.")
+        case .integer, .flag, .texts, .other: throw .malformed("The field '\(name)' must be a string.")
+        }
+    }
+
+    /// Nil: it is not there.
+    func textIfAny(_ name: String) throws(AdminError) -> String? { values[name] == nil ? nil : try text(name) }
+
+    /// Texts by name. None: it is not there.
+    func texts(_ name: String) throws(AdminError) -> [String: String] {
+        switch values[name] {
+        case .texts(let texts): return texts
+        case nil: return [:]
+        case .integer, .text, .flag, .other:
+            throw .malformed("The field '\(name)' must be an object whose values are strings.")
+        }
+    }
+
+    /// One of a few words. Nil: it is not there.
+    func choice<Choice: RawRepresentable<String> & CaseIterable>(_ name: String) throws(AdminError) -> Choice? {
+        guard values[name] != nil else { return nil }
+        if let choice = Choice(rawValue: try text(name)) { return choice }
+        let words = Choice.allCases.map(\.rawValue).joined(separator: ", ")
+        throw .malformed("The field '\(name)' must be one of \(words).")
+    }
+
+    /// Nil: it is not there.
+    func flag(_ name: String) throws(AdminError) -> Bool? {
+        switch values[name] {
+        case .flag(let flag): return flag
+        case nil: return nil
+        case .integer, .text, .texts, .other: throw .malformed("The field '\(name)' must be true or false, without quotes.")
+        }
+    }
+
+    /// Nil: it is not there.
+    package func number(_ name: String, in range: ClosedRange<UInt64>) throws(AdminError) -> UInt64? {
+        switch values[name] {
+        case .integer(let number) where range.contains(number): return number
+        case nil: return nil
+        case .integer, .text, .flag, .texts, .other:
+            throw .malformed(
+                "The field '\(name)' must be a number from \(range.lowerBound) to \(range.upperBound), without quotes.")
+        }
+    }
+}

@@ -1,0 +1,49 @@
+import {all, read, record, s3, session, text, write, xml} from "./api.js";
+import {ask, button, field, fill, form, go, h, later, link, pagedTable, row, tabs, time} from "./ui.js";
+
+export const versioningDocument = status => xml("VersioningConfiguration", [xml("Status", status)]);
+
+export function buckets() {
+  const place = h("div.card");
+  const find = prefix => fill(place, later(() => listing(prefix).catch(error => {
+    if (error.status !== 403) throw error;
+    return [h("p", "You do not have permission to list buckets (s3:ListAllMyBuckets). Open one by name."), byName()];
+  })));
+  const title = "Name begins with";
+  return [
+    row(h("h1", "Buckets"), button("Create bucket", create, "primary")),
+    h("input", {type: "search", placeholder: title, "aria-label": title, oninput: event => find(event.target.value)}), find(""),
+  ];
+}
+
+const listing = prefix => pagedTable(["Name.name", "Created.number"], async marker => {
+  const page = await read({prefix, "max-buckets": 200, "continuation-token": marker});
+  const rows = all(page, "Bucket").map(record).map(({Name, CreationDate}) => [link(Name, "folder", {bucket: Name}), time(CreationDate)]);
+  return {rows, next: text(page, "ContinuationToken")};
+}, prefix ? "No names match." : "There are no buckets yet.");
+
+const byName = () => form(field("Bucket and folder", "path", {required: true, placeholder: "photos/dana/", value: localStorage[session.arn]}), "Open", ({path}) => {
+  localStorage[session.arn] = path;
+  const [bucket, prefix] = path.replace(/\/?$/, "/").split(/\/(.*)/);
+  go("folder", {bucket, prefix});
+});
+
+const create = () => ask("Create a bucket", [
+  field("Name", "bucket", {required: true, pattern: "[a-z0-9.\\-]{3,63}", hint: "3 to 63 lowercase letters, digits, dots and hyphens"}),
+  field("Keep old versions, so that changes can be undone", "versions", {type: "checkbox"}),
+], "Create", async ({bucket, versions}) => {
+  // In us-east-1, S3 lets an owner create a bucket again without a word.
+  if (await s3("HEAD", {bucket}).catch(() => null)) throw new Error("That bucket already exists.");
+  await s3("PUT", {bucket});
+  if (versions) await write("PUT", {bucket, versioning: true}, versioningDocument("Enabled"));
+}, {then: (_, {bucket}) => go("folder", {bucket})});
+
+/** The way from the bucket to a folder or an object, as a heading, and the bucket's tabs. */
+export function bucketHead(bucket, path, tab, at) {
+  const parts = [bucket, ...path.match(/[^/]*\/|[^/]+$/g) ?? []];
+  const steps = parts.map((part, index) => {
+    const name = part.replace(/(.)\/$/, "$1");
+    return index === parts.length - 1 ? name : [link(name, "folder", {bucket, prefix: parts.slice(1, index + 1).join(""), at}), " / "];
+  });
+  return [h("h1", steps), h("nav", {"aria-label": "Bucket"}, tabs([["Objects", "folder", {bucket}], ["Settings", "settings", {bucket}]], tab))];
+}

@@ -1,0 +1,117 @@
+// Members, snapshots and the audit trail (docs/admin-api.yaml).
+import {admin, api, overview} from "./api.js";
+import {ask, button, bytes, card, code, counted, dangerButton, every, failure, field, fill, form, h, note, reload, row, table, tabs, tell, time, update} from "./ui.js";
+
+const pages = [["Members", "members"], ["Snapshots", "snapshots"], ["Audit trail", "audit"]];
+const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];
+export const toneOf = status => ({healthy: "good", unhealthy: "warning", lagging: "warning"})[status] ?? "bad";
+
+/** How many more of these members may fail; below zero they are no quorum. */
+export function spareCount(nodes) {
+  const voters = nodes.filter(node => node.role !== "learner");
+  return voters.filter(node => toneOf(node.status) !== "bad").length - Math.floor(voters.length / 2) - 1;
+}
+
+/** Calls `draw` with the node's state each second. Returns an element that tells when the node does not answer. */
+function follow(signal, draw) {
+  const place = h("div.stack");
+  every(1000, signal, () => overview().then(({node}) => void draw(node), failure).then(problem => update(place, problem)));
+  return place;
+}
+
+export async function members(_, signal) {
+  let status = (await overview()).node.cluster;
+  if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/operations/change-size.md to turn it into a cluster."))];
+  const place = h("div.card");
+  const cells = node => [`Node ${node.id}`, node.address, node.role, h(`span.${toneOf(node.status)}`, node.status), row(
+    node.role === "follower" && node.status === "healthy" && button("Make leader", async () => {
+      await admin("POST", "/metadata/leadership", {to: node.id});
+      tell(`Node ${node.id} is now the leader.`);
+    }),
+    replaceButton(node, status, "Replace"),
+    dangerButton(
+      "Remove", `Remove node ${node.id}`,
+      `The node stops and cannot rejoin with its data. ${outlook(spareCount(status.nodes.filter(other => other !== node)))}`,
+      () => admin("DELETE", `/metadata/nodes/${node.id}`)))];
+  function draw({cluster}) {
+    const {operation, nodes} = (status = cluster);
+    update(
+      place, table(["Member", "Address.wide", "Role", "State", "[Actions]"], nodes.map(cells)),
+      operation && h("p.warning", `In progress: ${operation.kind} node ${operation.node}, ${operation.step}.`.replaceAll("_", " ")));
+  }
+  draw({cluster: status});
+  const add = button("Add node", () => askForNode("Add a node", "Add", "/metadata/nodes", status), "primary");
+  return [head("Members", button("Compare states", verify), add), follow(signal, draw), place];
+}
+
+const outlook = spare => (spare < 0 ? "Too few of the other nodes are running to form a quorum."
+  : spare ? `The cluster can then tolerate the failure of ${counted(spare, "node")}.` : "The cluster will then stop if one more node fails.");
+
+async function verify() {
+  const {verdict, index, nodes} = await admin("POST", "/metadata/verify", {});
+  const others = nodes.filter(node => !node.agrees).map(node => node.id).join(", ");
+  const words = {equal: `All members have the same state at entry ${index}.`, incomplete: `No response from node ${others}.`, different: `The state differs on node ${others}.`};
+  tell(words[verdict], verdict === "equal" ? "good" : "bad");
+}
+
+export const replaceButton = (node, status, text) =>
+  button(text, () => askForNode(`Replace node ${node.id}`, "Replace", `/metadata/nodes/${node.id}/replace`, status));
+
+function askForNode(title, verb, path, status) {
+  const progress = h("p.quiet", {role: "status"});
+  ask(title, [
+    h("p", "First start the new node with an empty data directory, the cluster's secret and keys, and join: true (docs/operations/change-size.md)."),
+    field("Id of the new node", "id", {type: "number", min: 1, required: true, value: Math.max(...status.nodes.map(node => node.id)) + 1}),
+    field("Peer address", "address", {required: true, placeholder: "host:7000"}), progress,
+  ], verb, async ({id, address}) => {
+    fill(progress, "The node receives all data before it becomes a voter. This continues if you close the dialog.");
+    await admin("POST", `${path}?timeout_ms=86400000`, {id: +id, address}).finally(() => fill(progress));
+    tell(`Node ${id} is now a member.`);
+  }, {then() {}});
+}
+
+export async function snapshots(_, signal) {
+  const {node} = await overview();
+  const [written, restored] = [h("div.stack"), h("div.stack")];
+  function draw({snapshot, restore}) {
+    update(written, progress(snapshot, "Written"));
+    update(restored, progress(restore, "Restored"));
+  }
+  draw(node);
+  const pathField = () => field("File", "path", {required: true, pattern: "/.+", hint: "A path on this node's machine, such as /var/lib/rustfs-metadata/monday.snap"});
+  const create = form([
+    pathField(), field("Include objects larger than 128 KiB", "data", {type: "checkbox", checked: true}),
+  ], "Create snapshot", async ({path, data}) => update(written, progress(await admin("POST", "/metadata/snapshots", {path, with_data: !!data}), "Written")));
+  const restore = form(pathField(), "Restore", ({path}) => ask("Restore a snapshot", [
+    h("p", `All buckets, objects and users are replaced with those in ${path}. Everything written since then is lost.`),
+    h("p", "The file is verified first. This command shows when it was created and what it contains:"), code(`rustfs-admin metadata snapshot inspect --path ${path}`),
+    field("Type “restore”", "word", {required: true, pattern: "restore"}),
+  ], "Restore", () => admin("POST", "/metadata/restores", {path})), {isDangerous: true});
+  return [head("Snapshots"), follow(signal, draw), h(
+    "div.columns", card("Create", null, h("p.quiet", "A snapshot is a full backup. Copy it to another machine. Also keep the master key or the cluster's secret, which is needed to decrypt users' keys."), create, written),
+    card("Restore", null, node.cluster ? [h("p.quiet", "A restore replaces the state of the whole cluster."), restore, restored]
+      : [h("p", "To restore a single node, stop it and restore into an empty directory:"), code("rustfs-metadata restore --help")]))];
+}
+
+function progress(work, doneWord) {
+  if (work?.state === "failed") return note("bad", `Failed: ${work.path}`, h("p", work.error));
+  if (work?.state === "done") return note("good", `${doneWord}: ${work.path}`, work.index && h("p", bytes(work.bytes_done)));
+  return work && [
+    h("p", `${work.path}: ${work.phase ?? "writing"}, ${bytes(work.bytes_done)}`),
+    h("progress", {"aria-label": work.path, ...work.bytes_total && {max: work.bytes_total, value: work.bytes_done}}),
+  ];
+}
+
+export async function audit() {
+  const rows = (await api("GET", "audit")).map(({time: when, message, fields: {action, by, "request-id": _, ...rest}}) => [
+    time(when), action ?? message, by?.split(":").at(-1) ?? rest.access_key,
+    Object.entries(rest).filter(([, value]) => value).map(pair => pair.join(": ")).join(" · "),
+  ]);
+  const place = h("div.card");
+  const find = part => fill(place, table(["Time", "What", "Who.name", "Details.name.quiet"], rows.filter(cells => cells.join(" ").toLowerCase().includes(part.toLowerCase()))));
+  return [
+    head("Audit trail", button("Refresh", reload)),
+    h("p.quiet", "Up to 1,000 events on this node since it started. Earlier events are in its log. Each node has its own audit trail."),
+    h("input", {type: "search", placeholder: "Find", "aria-label": "Find", oninput: event => find(event.target.value)}), find(""),
+  ];
+}

@@ -1,0 +1,126 @@
+// The cluster as this node sees it, what is wrong with it, and the last hour.
+import {overview, session} from "./api.js";
+import {replaceButton, spareCount, toneOf} from "./operations.js";
+import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
+
+const perSecond = value => `${number(value)}/s`;
+const charts = [
+  ["Requests", perSecond, {requests: "now"}],
+  ["Errors", perSecond, {failed: "5xx", refused: "4xx"}],
+  ["Latency", seconds => `${number(seconds * 1000)} ms`, {median: "median", p99: "p99"}],
+  ["Bytes at the S3 endpoint", value => `${bytes(value)}/s`, {bytes_received: "in", bytes_sent: "out"}],
+];
+
+export async function cluster(_, signal) {
+  const [health, picture, plots] = [h("div.stack", {"aria-live": "polite"}), h("div"), h("div.columns")];
+  let history = [];
+  async function look() {
+    const state = await overview(history.at(-1)?.time ?? 0);
+    history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
+    const found = [...problems(state, history)];
+    update(health, found.length ? found : allIsWell(state.node.cluster));
+    update(picture, nodes(state));
+    update(plots, charts.map(each => chart(...each, history)));
+    return state.node;
+  }
+  const {version} = await look();
+  every(2000, signal, () => look().catch(error => update(health, note(
+    "bad", error.message, h("p", "This page is out of date. You can open the console on any other node.")))));
+  return [
+    row(h("h1", "Overview"), h("span.quiet", `Version ${version}`)), health, card("Nodes", null, picture),
+    h("h2", "S3 requests on this node"), plots,
+  ];
+}
+
+function allIsWell(status) {
+  const spare = status && spareCount(status.nodes);
+  return note("good", `All is well. ${spare ? `The cluster keeps running if ${counted(spare, "node fails", "nodes fail")}.` : "A cluster of three nodes can tolerate one failure."}`);
+}
+
+function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
+  const guide = page => h("small", `See docs/operations/${page}.md`);
+  const readLog = () => code("journalctl -u rustfs-metadata -n 100");
+  if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
+    yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes are running and can reach each other."), guide("lose-the-quorum"));
+  } else if (not_ready) {
+    yield note("bad", "This node is not serving requests", h("p", `Reason: ${not_ready}.`), readLog());
+  }
+  if (master_key_missing) {
+    yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("users"));
+  }
+  if (status?.leader_id && status.nodes.some(node => toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
+    yield note("warning", "The cluster is working, but will stop if one more node fails");
+  }
+  for (const node of status?.nodes ?? []) {
+    const replace = session.may_administer && status.leader_id && row(replaceButton(node, status, `Replace node ${node.id}`));
+    const codes = (node.problems ?? []).map(problem => problem.code);
+    const connection = node.connection_error && h("p", `No connection to ${node.connection_error}`);
+    // These have notes of their own.
+    const noted = ["silent", "other_disk", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
+    const others = (node.problems ?? []).filter(problem => !noted.includes(problem.code));
+    if (others.length) {
+      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("monitor"));
+    }
+    if (codes.includes("silent")) {
+      yield note(
+        "bad", `Node ${node.id} is not responding`, h("p", `Start it again at ${node.address}. It will catch up automatically. If its disk is lost, replace it.`), connection,
+        code("systemctl start rustfs-metadata"), replace, guide("lose-a-node"));
+    } else if (node.status === "failed") {
+      yield note("bad", `Node ${node.id} has failed`, h("p", "See its log for the reason. A node that has lost its disk must be replaced."), readLog(), replace, guide("lose-a-disk"));
+    } else if (node.status === "lagging") {
+      yield note("warning", `Node ${node.id} is behind`, h("p", "If this persists, check its disk and network."), code("rustfs-admin metadata lag"));
+    }
+  }
+  if (bodies_held) {
+    yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("lose-a-disk"));
+  }
+  if (status?.store?.rebuilds) {
+    yield note("warning", "This node has rebuilt a damaged store from another node", h("p", "Look for the cause in its log, and check its disk."), guide("damaged-store"));
+  }
+  if (status?.bodies.damaged_blocks) {
+    const {damaged_blocks, repaired_blocks} = status.bodies;
+    yield note("warning", "This node's disk is corrupting data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Replace the disk.`), guide("lose-a-disk"));
+  }
+  for (const {id, disk_free_bytes: free} of status?.nodes ?? [{disk_free_bytes}]) {
+    // Large objects are refused below twice the reserve.
+    if (!(free < 4 * reserved_bytes)) continue;
+    const [tone, how] = free < 2 * reserved_bytes ? ["bad", "full"] : ["warning", "almost full"];
+    yield note(tone, `The disk of ${id ? `node ${id}` : "this node"} is ${how}`, h("p", "Delete objects or old versions, or add disk space."), guide("full-disk"));
+  }
+  if (history.some(point => point.failed && point.time > now - 60)) {
+    yield note("warning", "Requests have failed in the last minute", h("p", "The error codes are in this node's log."), readLog());
+  }
+}
+
+function nodes({node: {cluster: status, not_ready}, disk_free_bytes, master_key_missing}) {
+  const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
+  const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
+  const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
+    ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
+    node.applied_index !== undefined && ["Log applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
+    node.bodies_missing !== undefined && toneOf(node.status) !== "bad" && ["Large objects", node.bodies_missing ? `${number(node.bodies_missing)} pending (${bytes(node.bodies_missing_bytes)})` : "all present"],
+    space(node.disk_free_bytes),
+  ]);
+  return [true, false].map(leads => status.nodes.filter(node => (node.id === status.leader_id) === leads))
+    .filter(tier => tier.length).map(tier => h("div.tier", tier.map(member)));
+}
+
+function chart(title, format, labels, history) {
+  if (history.length < 2) return card(title, null, h("p.quiet", "The first data points appear within ten seconds."));
+  const names = Object.keys(labels);
+  const [first, last] = [history[0], history.at(-1)];
+  const top = Math.max(...history.flatMap(point => names.map(name => point[name] ?? 0)));
+  const place = (point, name) => `${(point.time - first.time) / (last.time - first.time) * 100} ${100 - point[name] / (top || 1) * 100}`;
+  // A point without neighbours shows as a dot.
+  const line = name => history.map((point, index) =>
+    (point[name] === undefined ? "" : `${history[index - 1]?.[name] === undefined ? "M" : "L"}${place(point, name)}h0`)).join("");
+  const clock = point => time(point.time * 1000).slice(11);
+  return h(
+    "div.card.chart",
+    row(h("strong.grow", title), names.map((name, index) => h(`span.series-${index}`, `${labels[name]} ${last[name] === undefined ? "–" : format(last[name])}`))),
+    h("small", format(top)),
+    h("svg", {viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": `${title}: at most ${format(top)} since ${clock(first)}`},
+      names.map((name, index) => h(`path.series-${index}`, {d: line(name)}))),
+    row(h("small.grow", clock(first)), h("small", clock(last))));
+}

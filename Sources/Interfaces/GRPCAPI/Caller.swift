@@ -1,0 +1,107 @@
+import AccessPolicy
+import Authorization
+import Crypto
+import GRPCServer
+import HTTP1Server
+import Logging
+import MetadataState
+import NIOHPACK
+import Telemetry
+import TextFormats
+
+/// Who calls, once that is proved, and from where.
+struct Caller: Sendable {
+    let identity: S3Identity
+    let context: GRPCContext
+    let nowMilliseconds: UInt64
+}
+
+extension MetadataService {
+    /// By the newest state that is here.
+    /// - Throws: `AuthorizationHeaderMalformed`, `InvalidAccessKeyId`, `SignatureDoesNotMatch`, what is wrong with a session's token.
+    func caller(_ context: GRPCContext) throws(S3Error) -> Caller {
+        let now = authority.clock()
+        guard let field = context.headers.first(name: "authorization"), let (accessKey, secretKey) = Self.basic(field) else {
+            throw .authorizationHeaderMalformed("it must use Basic, with an access key and its secret key")
+        }
+        let token = context.headers.first(name: "x-amz-security-token")
+        let credential = try authority.credentials.credential(accessKey: accessKey, token: token, nowMilliseconds: now)
+        // Digests compare in constant time, whatever the keys have in common.
+        guard SHA256.hash(data: secretKey) == SHA256.hash(data: Array(credential.secretKey.utf8)) else {
+            throw S3Error("SignatureDoesNotMatch", .forbidden, "The secret key does not match the access key.")
+        }
+        return Caller(identity: S3Identity(credential), context: context, nowMilliseconds: now)
+    }
+
+    /// As the other, and looks in the newest state for a key that was perhaps made on another node a moment ago.
+    func newestCaller(_ context: GRPCContext) async throws(S3Error) -> Caller {
+        do throws(S3Error) { return try caller(context) } catch {
+            guard error.isUnknownCredential else { throw error }
+        }
+        try await engine.awaitNewest()
+        return try caller(context)
+    }
+
+    func logRefusal(_ status: GRPCStatus, _ context: GRPCContext) {
+        if let cause = status.cause {
+            failures.write(
+                "gRPC", status: status.code == .unavailable ? 503 : 500, code: "\(status.code)", cause: cause,
+                request: ["request": "\(context.headers.first(name: ":path") ?? "")"])
+        }
+        guard status.code == .permissionDenied || status.code == .unauthenticated else { return }
+        authority.audit.write(
+            call: context.headers.first(name: ":path") ?? "", isDenial: status.code == .permissionDenied,
+            accessKey: context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey,
+            from: context.peer.remoteAddress)
+    }
+
+    /// RFC 7617. Neither of the two keys can have a colon in it that matters: the first one divides them.
+    private static func basic(_ field: String) -> (accessKey: String, secretKey: [UInt8])? {
+        let scheme = "basic "
+        guard ASCIICase.hasPrefix(field, scheme), let bytes = Base64.decode(Array(field.utf8.dropFirst(scheme.utf8.count))),
+            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+        else { return nil }
+        return (String(decoding: bytes[..<colon], as: UTF8.self), Array(bytes[(colon + 1)...]))
+    }
+}
+
+extension ClientRequest {
+    /// - Parameter operation: the S3 operation that needs the same rights as the call.
+    init(
+        _ operation: S3Operation, by caller: Caller, bucket: String = "", key: String = "", versionID: String = "",
+        prefix: String? = nil, read: ReadOptions = .linearizable
+    ) {
+        let peer = caller.context.peer
+        var origin = RequestOrigin(address: peer.remoteAddress, isSecure: peer.isSecure)
+        (origin.tlsVersion, origin.userAgent) = (peer.tlsVersion?.rawValue, caller.context.headers.first(name: "user-agent"))
+        self.init(
+            operation, bucket: bucket, key: Array(key.utf8), by: caller.identity, from: origin,
+            nowMilliseconds: caller.nowMilliseconds)
+        (self.read, versionText) = (read, versionID.isEmpty ? nil : versionID)
+        if let prefix { options[.prefix] = prefix }
+        // No call gives tags to a bucket, and none is decided a second time for them.
+        if operation == .createBucket { bucketTags = [] }
+    }
+
+    /// The same with the preconditions of a write.
+    func under(_ conditions: RPCConditions) throws(S3Error) -> ClientRequest {
+        var request = self
+        (request.ifMatch, request.ifNoneMatch) = (try conditions.checkedTags(), conditions.ifAbsent ? ["*"] : [])
+        return request
+    }
+
+    /// The same of a moment of the past.
+    /// - Throws: `InvalidArgument`, `InvalidRequest` where it cannot look back.
+    func asOf(_ message: RPCMoment?) throws(S3Error) -> ClientRequest {
+        guard let message else { return self }
+        let moment: Moment
+        switch message.moment {
+        case .timeMs(let milliseconds)?: moment = .time(milliseconds)
+        case .index(let index)?: moment = .index(index)
+        case nil: throw .invalid("as_of must specify a time or an index")
+        }
+        var request = self
+        request.moment = try checkedMoment(moment)
+        return request
+    }
+}

@@ -1,0 +1,113 @@
+import Authorization
+import GRPCServer
+import MetadataState
+import NIOCore
+import SharedOperations
+import SwiftProtobuf
+
+/// A stretch of the change feed, encoded once for all whom it is told.
+struct EncodedChanges: Sendable {
+    /// A class: each watcher looks at each change, and should copy none.
+    private final class Change: Sendable {
+        let listed: ListedChange
+        /// Its end in `bytes`; its beginning is that of the one before.
+        let end: Int
+
+        init(listed: ListedChange, end: Int) { (self.listed, self.end) = (listed, end) }
+    }
+
+    /// What a watcher is told of a change.
+    enum Sight {
+        case nothing, withoutTags, whole
+    }
+
+    let history: UInt64
+    let end: CommitPosition
+    let isLast: Bool
+    private var changes: [Change] = []
+    /// Messages with one change each: those of several, one behind the other, are a message with all of them.
+    private var bytes = ByteBuffer()
+
+    init(_ page: ListChangesPage) throws(GRPCStatus) {
+        (history, end, isLast) = (page.history, page.end, page.isLast)
+        changes.reserveCapacity(page.changes.count)
+        for change in page.changes {
+            bytes.writeBytes(try encode(change))
+            changes.append(Change(listed: change, end: bytes.writerIndex))
+        }
+    }
+
+    private func encode(_ change: ListedChange) throws(GRPCStatus) -> [UInt8] {
+        try Self.encode(.with { $0.changes = [RPCChange(change, history: history)] })
+    }
+
+    private static func encode(_ message: RPCWatchResponse) throws(GRPCStatus) -> [UInt8] {
+        do { return try message.serializedBytes() } catch { throw GRPCStatus.unencodable(error) }
+    }
+
+    /// Those behind a position that a watcher is to see.
+    /// - Returns: nil: there are none.
+    func message(
+        after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
+    ) throws(GRPCStatus) -> GRPCEncodedMessage? {
+        var message = ByteBuffer()
+        // Whole changes that follow one another are copied together.
+        var run = 0..<0
+        func endRun(at end: Int) {
+            if !run.isEmpty { message.writeBytes(bytes.readableBytesView[run]) }
+            run = end..<end
+        }
+        for change in changes {
+            let isNew = position.map { $0 < change.listed.position } ?? true
+            switch isNew ? try sight(change.listed.record) : .nothing {
+            case .whole: run = run.lowerBound..<change.end
+            case .nothing: endRun(at: change.end)
+            case .withoutTags:
+                endRun(at: change.end)
+                var listed = change.listed
+                listed.record.tags = []
+                message.writeBytes(try encode(listed))
+            }
+        }
+        endRun(at: run.upperBound)
+        guard message.readableBytes > 0 else { return nil }
+        message.writeBytes(try Self.encode(progress))
+        return GRPCEncodedMessage(encoded: message)
+    }
+
+    /// Tells how far the feed has come.
+    var progress: RPCWatchResponse { .with { $0.position = RPCPosition(history: history, end) } }
+}
+
+extension RPCChange {
+    fileprivate init(_ change: ListedChange, history: UInt64) {
+        let record = change.record
+        self.init()
+        position = RPCPosition(history: history, change.position)
+        kind = Kind(record.kind)
+        timeMs = record.timestamp
+        bucket = record.bucket
+        key = String(decoding: record.key, as: UTF8.self)
+        versionID = record.versionID?.text ?? ""
+        if record.kind == .objectCreated { (size, etag) = (record.size, record.etag.unquoted) }
+        tags = record.tags.map(RPCTag.init)
+        actor = record.cause.actor
+    }
+}
+
+extension RPCChange.Kind {
+    init(_ kind: ChangeRecord.Kind) {
+        self =
+            switch kind {
+            case .objectCreated: .objectCreated
+            case .objectDeleted: .objectDeleted
+            case .deleteMarkerCreated: .deleteMarkerCreated
+            case .tagsChanged: .tagsChanged
+            case .accessControlListChanged: .accessControlListChanged
+            case .metadataChanged: .metadataChanged
+            case .bucketCreated: .bucketCreated
+            case .bucketDeleted: .bucketDeleted
+            case .bucketChanged: .bucketChanged
+            }
+    }
+}

@@ -1,0 +1,127 @@
+import AccessPolicy
+import Authorization
+import Engines
+import GRPCServer
+import MetadataState
+import SharedOperations
+import SwiftProtobuf
+
+extension MetadataService {
+    private static var pageKeyCountMax: UInt64 { 1000 }
+
+    func listObjects(
+        _ message: RPCListObjectsRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCListObjectsResponse>
+    ) async throws(GRPCStatus) {
+        var failure: GRPCStatus?
+        var end: RPCPosition?
+        try await streaming { () async throws(S3Error) in
+            let request = try ClientRequest(
+                .listObjectsV2, by: try await newestCaller(context), bucket: message.bucket, prefix: message.prefix,
+                read: try ReadOptions(message.read)
+            ).limited(to: message.limit, delimiter: message.delimiter).asOf(message.hasAsOf ? message.asOf : nil)
+            // Only before the first page can the right turn out to rest on what has changed: all pages are of one state.
+            end = try await permitted(request) { request throws(S3Error) in
+                var remaining = message.limit == 0 ? UInt64.max : message.limit
+                let wanted = ListObjects(
+                    bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
+                    delimiter: Array(message.delimiter.utf8), startAfter: Array(message.startAfter.utf8),
+                    maxKeys: Int(min(remaining, Self.pageKeyCountMax)), moment: request.moment, read: request.read)
+                var unknown: S3Error?
+                let end = try await request.answering { () async throws(EngineError) in
+                    try await engine.listAllObjects(wanted) { page in
+                        do throws(S3Error) { try page.requireKnown(request) } catch {
+                            unknown = error
+                            return 0
+                        }
+                        remaining -= UInt64(page.objects.count + page.commonPrefixes.count)
+                        do throws(GRPCStatus) { try await writer.write(RPCListObjectsResponse(page)) } catch {
+                            failure = error
+                            return 0
+                        }
+                        return Int(min(remaining, Self.pageKeyCountMax))
+                    }
+                }
+                if let unknown { throw unknown }
+                return request.moment == nil ? RPCPosition(history: end.history, end.end) : nil
+            }
+        }
+        if let failure { throw failure }
+        if let end { try await writer.write(.with { $0.position = end }) }
+    }
+
+    func listObjectVersions(
+        _ message: RPCListObjectVersionsRequest, _ context: GRPCContext,
+        _ writer: GRPCResponseWriter<RPCListObjectVersionsResponse>
+    ) async throws(GRPCStatus) {
+        var failure: GRPCStatus?
+        let end: (history: UInt64, end: CommitPosition)
+        do throws(S3Error) {
+            let request = ClientRequest(
+                .listObjectVersions, by: try await newestCaller(context), bucket: message.bucket,
+                prefix: message.prefix, read: try ReadOptions(message.read)
+            ).limited(to: message.limit, delimiter: message.delimiter)
+            end = try await permitted(request) { request throws(S3Error) in
+                var remaining = message.limit == 0 ? UInt64.max : message.limit
+                let wanted = ListObjectVersions(
+                    bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
+                    delimiter: Array(message.delimiter.utf8), keyMarker: Array(message.startAfter.utf8), versionMarker: nil,
+                    maxKeys: Int(min(remaining, Self.pageKeyCountMax)), read: request.read)
+                return try await request.answering { () async throws(EngineError) in
+                    try await engine.listAllVersions(wanted) { page in
+                        remaining -= UInt64(page.versions.count + page.commonPrefixes.count)
+                        do throws(GRPCStatus) { try await writer.write(RPCListObjectVersionsResponse(page)) } catch {
+                            failure = error
+                            return 0
+                        }
+                        return Int(min(remaining, Self.pageKeyCountMax))
+                    }
+                }
+            }
+        } catch { throw GRPCStatus(error) }
+        if let failure { throw failure }
+        try await writer.write(.with { $0.position = RPCPosition(history: end.history, end.end) })
+    }
+}
+
+extension ClientRequest {
+    /// The same with what else policies see of a listing.
+    fileprivate func limited(to limit: UInt64, delimiter: String) -> ClientRequest {
+        var request = self
+        if !delimiter.isEmpty { request.options[.delimiter] = delimiter }
+        if limit > 0 { request.options[.maxKeys] = "\(limit)" }
+        return request
+    }
+}
+
+extension RPCListObjectVersionsResponse {
+    fileprivate init(_ page: ListObjectVersionsPage) {
+        self.init()
+        versions = page.versions.map { version in
+            .with {
+                $0.key = version.object.key.description
+                $0.versionID = version.versionID.text
+                $0.isLatest = version.isLatest
+                $0.isDeleteMarker = version.isDeleteMarker
+                $0.etag = version.isDeleteMarker ? "" : version.object.etag.unquoted
+                $0.size = version.object.size
+                $0.modifiedMs = version.object.lastModifiedMilliseconds
+            }
+        }
+        commonPrefixes = page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) }
+    }
+}
+
+extension RPCListObjectsResponse {
+    fileprivate init(_ page: ListObjectsPage) {
+        self.init()
+        objects = page.objects.map { object in
+            .with {
+                $0.key = object.key.description
+                $0.etag = object.etag.unquoted
+                $0.size = object.size
+                $0.modifiedMs = object.lastModifiedMilliseconds
+            }
+        }
+        commonPrefixes = page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) }
+    }
+}

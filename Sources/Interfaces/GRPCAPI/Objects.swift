@@ -1,0 +1,188 @@
+import Authorization
+import Engines
+import FoundationEssentials
+import GRPCServer
+import MetadataState
+import NIOCore
+import SharedOperations
+import SwiftProtobuf
+
+extension MetadataService {
+    func putObject(_ message: RPCPutObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCPutObjectResponse> {
+        answer(
+            context,
+            UnaryCall(
+                request: { caller throws(S3Error) in
+                    var request = try ClientRequest(putting: message.object, by: caller)
+                    request.write = try WriteConsistency(message.consistency)
+                    return request
+                },
+                later: { request throws(S3Error) in
+                    let content = try await contents(of: [message], on: context.peer.eventLoop)[0]
+                    let put = try put(content, as: message.object, request)
+                    let result = try await engine.write(put, consistency: request.write, for: request)
+                    return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
+                },
+                atHand: { request throws(S3Error) in
+                    guard message.data.count < byteCountMaxAtOnce else { return .later }
+                    let put = try put(try PutContent(message), as: message.object, request)
+                    return .promised { complete in
+                        engine.write(put, consistency: request.write) { result in
+                            complete(
+                                result.map { RPCPutObjectResponse($0, appliedIndex: appliedIndex) }
+                                    .mapError { S3Error($0, for: request) })
+                        }
+                    }
+                }))
+    }
+
+    func getObject(_ message: RPCGetObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCGetObjectResponse> {
+        answer(
+            context,
+            UnaryCall(
+                request: { caller throws(S3Error) in
+                    try ClientRequest(
+                        .getObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID,
+                        read: try ReadOptions(message.read)
+                    ).asOf(message.hasAsOf ? message.asOf : nil)
+                },
+                later: { request throws(S3Error) in
+                    let request = try await objects.lookingBack(request)
+                    if message.withoutBody {
+                        return RPCGetObjectResponse(
+                            try shown(try await objects.objectInfo(request), to: request), nil, request)
+                    }
+                    return try await objects.retryingLookup(request) { request throws(S3Error) in
+                        let (info, body) = try await open(request)
+                        var bytes = body.inlineBytes
+                        if bytes == nil, info.size <= UInt64(VersionBody.inlineByteCountMax) {
+                            bytes = try await request.answering { () async throws(EngineError) in
+                                var bytes = ByteBuffer()
+                                while UInt64(bytes.readableBytes) < info.size {
+                                    bytes.writeImmutableBuffer(
+                                        try await body.next(in: 0..<info.size, at: UInt64(bytes.readableBytes)))
+                                }
+                                return bytes
+                            }
+                        }
+                        return RPCGetObjectResponse(info, bytes, request)
+                    }
+                },
+                atHand: { request throws(S3Error) in
+                    if request.moment != nil { return .later }
+                    let target = try GetObject(request)
+                    let mustWait = try request.answering { () throws(EngineError) in
+                        try engine.mustWait(toRead: request.read)
+                    }
+                    if mustWait { return .afterWaiting }
+                    let found = try request.answering { () throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer?)? in
+                        if message.withoutBody { return try engine.headAtHand(target).map { ($0, nil) } }
+                        return try engine.objectAtHand(target).map { ($0.info, $0.bytes) }
+                    }
+                    guard let (info, bytes) = found else { return .later }
+                    try access.check(info, for: request)
+                    return .now(RPCGetObjectResponse(try shown(info, to: request), bytes, request))
+                }))
+    }
+
+    /// The version that the request names, if the caller may read it.
+    func open(_ request: ClientRequest) async throws(S3Error) -> (info: ObjectInfo, body: Engine.BodyReader) {
+        let target = try GetObject(request)
+        let found = try await request.answering { () async throws(EngineError) in try await engine.getObjectReader(target) }
+        try access.check(found.info, for: request)
+        return (try shown(found.info, to: request), found.body)
+    }
+
+    /// Without its tags, unless the caller may read those, too.
+    private func shown(_ object: ObjectInfo, to request: ClientRequest) throws(S3Error) -> ObjectInfo {
+        guard !object.attributes.tags.isEmpty, try !access.mayReadTags(of: request.key, object, by: request) else {
+            return object
+        }
+        var object = object
+        object.attributes.tags = []
+        return object
+    }
+
+    func deleteObject(_ message: RPCDeleteObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCDeleteObjectResponse> {
+        answer(
+            context,
+            UnaryCall(request: { caller throws(S3Error) in try ClientRequest(deleting: message, by: caller) }) {
+                request throws(S3Error) in
+                let target = try DeleteObject(request, conditions: request.writeConditions)
+                let result = try await engine.write(target, consistency: request.write, for: request)
+                return RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
+            })
+    }
+
+    func renameObject(_ message: RPCRenameObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCRenameObjectResponse> {
+        answer(
+            context,
+            UnaryCall(
+                request: { caller throws(S3Error) in
+                    guard !message.conditions.ifAbsent else { throw .invalid("if_absent is not valid for a rename source") }
+                    _ = try message.conditions.checkedTags()
+                    return try ClientRequest(.renameObject, by: caller, bucket: message.bucket, key: message.newKey).under(
+                        message.newKeyConditions)
+                },
+                later: { request throws(S3Error) in
+                    var source = RenameSource(key: Array(message.key.utf8))
+                    if !message.conditions.ifMatch.isEmpty {
+                        source.conditions = ReadConditions()
+                        source.conditions?.ifMatch = ETagMatch.list(message.conditions.ifMatch, weak: false)
+                    }
+                    let result = try await objects.rename(source, request)
+                    return .with {
+                        $0.versionID = result.versionID.text
+                        $0.etag = result.etag.unquoted
+                        $0.modifiedMs = result.lastModifiedMilliseconds
+                        $0.appliedIndex = appliedIndex
+                    }
+                }))
+    }
+
+    func renamePrefix(_ message: RPCRenamePrefixRequest, _ context: GRPCContext) -> GRPCReply<RPCRenamePrefixResponse> {
+        answer(
+            context,
+            UnaryCall(request: { caller throws(S3Error) in
+                ClientRequest(.listObjectsV2, by: caller, bucket: message.bucket, prefix: message.prefix)
+            }) { request throws(S3Error) in
+                let count = try await objects.renamePrefix(
+                    Array(message.prefix.utf8), to: Array(message.newPrefix.utf8), isExclusive: message.ifAbsent, request)
+                return .with {
+                    $0.count = UInt32(count)
+                    $0.appliedIndex = appliedIndex
+                }
+            })
+    }
+
+    func setObjectTags(
+        _ message: RPCSetObjectTagsRequest, _ context: GRPCContext
+    ) -> GRPCReply<RPCSetObjectTagsResponse> {
+        answer(
+            context,
+            UnaryCall(request: { ClientRequest(tagging: message, by: $0) }) { request throws(S3Error) in
+                try await objects.setTagging(try tagging(message, request), request)
+                return .with { $0.appliedIndex = appliedIndex }
+            })
+    }
+
+    func tagging(_ message: RPCSetObjectTagsRequest, _ request: ClientRequest) throws(S3Error) -> SetObjectTagging {
+        var change = try objects.taggingChange(request)
+        change.tags = try TagSet(checking: message.tags.map(ResourceTag.init), of: .object).tags
+        return change
+    }
+}
+
+extension RPCGetObjectResponse {
+    /// - Parameter bytes: the body, or what describes one that is elsewhere.
+    init(_ info: ObjectInfo, _ bytes: ByteBuffer?, _ request: ClientRequest) {
+        self.init()
+        object = RPCObject(info, request)
+        guard let bytes else { return }
+        if info.isExternal {
+            external = Data(bytes)
+        } else if bytes.readableBytes <= VersionBody.inlineByteCountMax {
+            data = Data(bytes)
+        }
+    }
+}

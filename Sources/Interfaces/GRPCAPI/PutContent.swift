@@ -1,0 +1,85 @@
+import Authorization
+import MetadataState
+import NIOCore
+import SharedOperations
+
+/// The body of a PutObject, with its ETag.
+struct PutContent: Sendable {
+    var body: VersionBody
+    var etag: EntityTag
+    /// Nil for a body in another store.
+    var checksum: ObjectChecksum?
+
+    /// - Throws: `EntityTooLarge`, `InvalidArgument`.
+    init(_ message: RPCPutObjectRequest) throws(S3Error) {
+        guard case .external(let external)? = message.body else {
+            guard message.data.count <= VersionBody.inlineByteCountMax else {
+                throw .entityTooLarge(
+                    proposed: UInt64(message.data.count), byteCountMax: UInt64(VersionBody.inlineByteCountMax))
+            }
+            let bytes = ByteBuffer(bytes: message.data)
+            var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
+            hasher.update(bytes)
+            guard let etag = hasher.etag else { preconditionFailure("the hasher was made for the tag") }
+            (body, self.etag) = (.inline(bytes), etag)
+            checksum = hasher.objectChecksum
+            return
+        }
+        guard (1...VersionBody.externalByteCountMax).contains(external.description_p.count) else {
+            throw .invalid("the description of an external body must have 1 to \(VersionBody.externalByteCountMax) bytes")
+        }
+        guard let etag = EntityTag(unquoted: external.etag) else {
+            throw .invalid("the etag of an external body must be 32 lower-case hexadecimal digits, optionally followed by -N")
+        }
+        body = .external(description: ByteBuffer(bytes: external.description_p), length: external.size)
+        self.etag = etag
+    }
+}
+
+extension MetadataService {
+    /// So many bytes take an event loop not long to hash.
+    var byteCountMaxAtOnce: Int { limits.offloadedHashByteCountMin }
+
+    func contents(
+        of messages: [RPCPutObjectRequest], on eventLoop: any EventLoop
+    ) async throws(S3Error) -> [PutContent] {
+        let make = { @Sendable () throws(S3Error) -> [PutContent] in
+            var contents: [PutContent] = []
+            for message in messages { contents.append(try PutContent(message)) }
+            return contents
+        }
+        guard messages.reduce(0, { $0 + $1.data.count }) >= byteCountMaxAtOnce else { return try make() }
+        return try await objects.offloaded(on: eventLoop, make)
+    }
+
+    func description(of object: RPCObjectToPut, _ request: ClientRequest) throws(S3Error) -> PutDescription {
+        try PutDescription(request) { () throws(S3Error) in try StoredAttributes(object.attributes) }
+    }
+
+    /// What the call asks of the engine.
+    func put(_ content: PutContent, as object: RPCObjectToPut, _ request: ClientRequest) throws(S3Error) -> PutObject {
+        try description(of: object, request).request(content.body, etag: content.etag, checksum: content.checksum)
+    }
+}
+
+extension ClientRequest {
+    init(putting object: RPCObjectToPut, by caller: Caller, for operation: S3Operation = .putObject) throws(S3Error) {
+        self.init(operation, by: caller, bucket: object.bucket, key: object.key)
+        // Policies see no tags if the attributes are not valid. The operation then refuses them.
+        if object.hasAttributes, try !StoredAttributes(unchecked: object.attributes).tags.isEmpty {
+            objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
+        }
+        self = try under(object.conditions)
+    }
+
+    init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
+        self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
+        self = try under(message.conditions)
+        write = try WriteConsistency(message.consistency)
+    }
+
+    init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) {
+        self.init(
+            .putObjectTagging, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
+    }
+}

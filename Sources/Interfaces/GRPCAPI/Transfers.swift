@@ -1,0 +1,151 @@
+import Authorization
+import Engines
+import FoundationEssentials
+import GRPCServer
+import MetadataState
+import NIOCore
+import SharedOperations
+import SwiftProtobuf
+import Synchronization
+
+// Objects of any size.
+extension MetadataService {
+    func uploadObject(
+        _ messages: GRPCRequestReader<RPCUploadObjectRequest>, _ context: GRPCContext
+    ) async throws(GRPCStatus) -> RPCPutObjectResponse {
+        guard case .object(let object)? = try await messages.next()?.part else {
+            throw GRPCStatus(S3Error.invalid("the first message must contain the object"))
+        }
+        do throws(S3Error) {
+            var request = try ClientRequest(putting: object, by: try await newestCaller(context))
+            request.admit(try await access.decide(request))
+            let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
+            let result = try await objects.storeObject(body, request) { request throws(S3Error) in
+                try description(of: object, request)
+            }
+            return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
+        } catch { throw GRPCStatus(error) }
+    }
+
+    /// The rest of the messages as a body.
+    /// - Parameter data: of a message; nil: it has something else.
+    func body<Request>(
+        _ messages: GRPCRequestReader<Request>, _ context: GRPCContext, _ data: @escaping @Sendable (Request) -> Data?
+    ) -> BodyToStore {
+        let eventLoop = context.peer.eventLoop
+        let stream = UploadedBody(
+            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: eventLoop)
+        return BodyToStore(.streamed(stream), on: eventLoop)
+    }
+
+    func downloadObject(
+        _ message: RPCDownloadObjectRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCDownloadObjectResponse>
+    ) async throws(GRPCStatus) {
+        let download: Download<Engine.BodyReader>
+        do throws(S3Error) {
+            let request = try ClientRequest(
+                .getObject, by: try await newestCaller(context), bucket: message.bucket, key: message.key,
+                versionID: message.versionID, read: try ReadOptions(message.read)
+            ).asOf(message.hasAsOf ? message.asOf : nil)
+            download = try await permitted(request) { request throws(S3Error) in
+                let request = try await objects.lookingBack(request)
+                return try await objects.retryingLookup(request) { request throws(S3Error) in
+                    let (info, body) = try await open(request)
+                    try info.requireBytes()
+                    return try await Download(info, body, message, request)
+                }
+            }
+        } catch { throw GRPCStatus(error) }
+        try await writer.write(.with { $0.object = download.object })
+        var (piece, offset) = (download.first, download.range.lowerBound)
+        while piece.readableBytes > 0 {
+            try await writer.write(.with { $0.data = Data(piece) })
+            offset += UInt64(piece.readableBytes)
+            do throws(EngineError) {
+                piece = try await download.body.next(in: download.range, at: offset, maxByteCount: Self.pieceByteCountMax)
+            } catch { throw GRPCStatus(S3Error(error)) }
+        }
+    }
+
+    /// Clients take messages of 4 MiB, unless they are told to take more.
+    fileprivate static var pieceByteCountMax: Int { 256 << 10 }
+}
+
+/// A part of a version's bytes, of which the first are read: a body that is to be had nowhere is looked up again before anything is sent.
+private struct Download<Body: ObjectBodyReader>: Sendable {
+    /// Small, because any number of calls may hold a first piece at once.
+    private static var firstByteCountMax: Int { 128 << 10 }
+
+    let object: RPCObject
+    let body: Body
+    let range: Range<UInt64>
+    let first: ByteBuffer
+
+    /// - Throws: `InvalidRange`.
+    init(
+        _ info: ObjectInfo, _ body: Body, _ message: RPCDownloadObjectRequest, _ request: ClientRequest
+    ) async throws(S3Error) {
+        guard message.offset <= info.size else {
+            throw S3Error("InvalidRange", .rangeNotSatisfiable, "The offset is beyond the object's \(info.size) bytes.")
+        }
+        let rest = info.size - message.offset
+        let range = message.offset..<message.offset + (message.length == 0 ? rest : min(message.length, rest))
+        object = RPCObject(info, request)
+        self.body = body
+        self.range = range
+        first = try await request.answering { () async throws(EngineError) in
+            try await body.next(in: range, at: range.lowerBound, maxByteCount: Self.firstByteCountMax)
+        }
+    }
+}
+
+/// The data of an upload. It is hashed on the pool while the caller stores it, one job at a time.
+private struct UploadedBody<Request: Message>: S3BodyStream {
+    struct State {
+        var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
+        var job: EventLoopFuture<ContentHasher>?
+        /// What has not been given to a job yet.
+        var gathered = ByteBuffer()
+        var byteCount: UInt64 = 0
+    }
+
+    final class Shared: Sendable { let state = Mutex(State()) }
+
+    let messages: GRPCRequestReader<Request>
+    let data: @Sendable (Request) -> Data?
+    let limits: S3Limits
+    let hashing: S3HashingPool
+    let eventLoop: any EventLoop
+    let shared = Shared()
+
+    var declaredByteCount: UInt64? { nil }
+    var digests: S3BodyDigests { shared.state.withLock { $0.hasher.defaultDigests } }
+
+    func next() async throws(S3Error) -> ByteBuffer? {
+        let message: Request?
+        do throws(GRPCStatus) { message = try await messages.next() } catch { throw .bodyIncomplete }
+        let piece = message.flatMap(data).map { ByteBuffer(bytes: $0) }
+        guard piece != nil || message == nil else { throw .bodyIncomplete }
+        var state = shared.state.withLock { exchange(&$0, with: State()) }
+        defer { shared.state.withLock { [state] in $0 = state } }
+        if let piece {
+            state.byteCount += UInt64(piece.readableBytes)
+            guard state.byteCount <= limits.entityByteCountMax else {
+                throw .entityTooLarge(proposed: state.byteCount, byteCountMax: limits.entityByteCountMax)
+            }
+            if state.gathered.readableBytes == 0 { state.gathered = piece } else { state.gathered.writeImmutableBuffer(piece) }
+            if state.gathered.readableBytes < limits.offloadedHashByteCountMin { return piece }
+        }
+        do { if let job = state.job.take() { state.hasher = try await job.get() } } catch { throw .stopping }
+        let hash = { @Sendable [hasher = state.hasher, bytes = exchange(&state.gathered, with: ByteBuffer())] in
+            var hasher = hasher
+            hasher.update(bytes)
+            return hasher
+        }
+        if piece == nil { state.hasher = hash() } else { state.job = hashing.start(on: eventLoop, hash) }
+        return piece
+    }
+
+    /// What waits of a stream is bounded by its window.
+    func reserve(_ byteCount: Int) {}
+}

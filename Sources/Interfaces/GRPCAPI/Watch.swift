@@ -1,0 +1,191 @@
+import Authorization
+import Engines
+import GRPCServer
+import MetadataState
+import SwiftProtobuf
+
+extension MetadataService {
+    private static var progressMillisecondsDefault: UInt64 { 10_000 }
+    /// Changes that follow one another faster share a message: each costs more than its changes.
+    private static var messageMillisecondsMin: UInt64 { 10 }
+
+    func watch(
+        _ message: RPCWatchRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCWatchResponse>
+    ) async throws(GRPCStatus) {
+        var watcher: Watcher<Engine>
+        var changes: ListChanges
+        do throws(S3Error) {
+            watcher = try Watcher(message, context, self)
+            // After it this node has every change that any node has told.
+            try await watcher.admit()
+            if let missing = watcher.missingBucket { throw missing }
+            changes = ListChanges(
+                after: nil, history: message.after.history, buckets: Set(message.buckets),
+                prefix: message.prefixes.count == 1 ? Array(message.prefixes[0].utf8) : [])
+            if message.hasAfter {
+                changes.after = CommitPosition(index: message.after.index, offset: message.after.offset)
+            } else if !message.fromOldest {
+                let now: ListChangesPage
+                do throws(EngineError) { now = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0)) } catch {
+                    throw S3Error(error)
+                }
+                (changes.after, changes.history) = (now.end, now.history)
+            }
+        } catch { throw GRPCStatus(error) }
+
+        let interval =
+            message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : UInt64(max(100, message.progressIntervalMs))
+        // The first message comes at once.
+        var written: ContinuousClock.Instant?
+        var isAtEnd = false
+        while true {
+            // How a bucket has gone is told first: that is among the changes that are read after it was missed.
+            // What other watchers have read may be older than that.
+            let missing = watcher.missingBucket
+            let next = try await nextChanges(changes, mayShare: isAtEnd && missing == nil)
+            // After they are read: nobody is told of a change that was made after the right to it had gone.
+            if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
+            if let told = try next.message(after: changes.after, watcher.sight) {
+                try await writer.write(told)
+                written = .now
+            } else if (written?.millisecondsAgo ?? interval) >= interval {
+                try await writer.write(next.progress)
+                written = .now
+            }
+            changes.after = max(next.end, changes.after ?? next.end)
+            (changes.history, isAtEnd) = (next.history, next.isLast)
+            guard !Task.isCancelled else { throw GRPCStatus(.cancelled, "The call has ended.") }
+            guard isAtEnd else { continue }
+            if let missing { throw GRPCStatus(missing) }
+            if watcher.missingBucket != nil { continue }
+            if let pause = written?.millisecondsAgo, pause < Self.messageMillisecondsMin {
+                try? await Task.sleep(for: .milliseconds(Self.messageMillisecondsMin - pause))
+                // Under load there is more by now, and to wait for it would cost two tasks.
+                if appliedIndex > next.end.index { continue }
+            }
+            let silence = written?.millisecondsAgo ?? 0
+            await engine.awaitChange(
+                after: next.end.index,
+                milliseconds: min(interval - min(silence, interval), Watcher<Engine>.decisionMilliseconds))
+        }
+    }
+
+    private func nextChanges(_ request: ListChanges, mayShare: Bool) async throws(GRPCStatus) -> EncodedChanges {
+        if mayShare, let position = request.after,
+            let changes = await changeTail.next(after: position, history: request.history, from: engine)
+        {
+            return try changes.get()
+        }
+        let page: ListChangesPage
+        do throws(EngineError) { page = try await engine.listChanges(request) } catch {
+            guard error.code == .changesExpired,
+                let kept = try? await engine.listChanges(ListChanges(after: nil, maxChanges: 1))
+            else { throw GRPCStatus(S3Error(error)) }
+            let oldest = kept.changes.first?.position.index ?? kept.end.index + 1
+            throw GRPCStatus(S3Error(error), metadata: ["oldest_index": "\(oldest)"])
+        }
+        return try EncodedChanges(page)
+    }
+}
+
+/// What a call of Watch asks for, and what its caller may know of that.
+private struct Watcher<Engine: ObjectEngine>: Sendable {
+    /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
+    static var decisionMilliseconds: UInt64 { 3000 }
+    /// Each pair of a bucket and a prefix is decided by itself.
+    private static var decisionCountMax: Int { 100 }
+
+    private let service: MetadataService<Engine>
+    private let context: GRPCContext
+    private let names: Set<String>
+    private let prefixes: [[UInt8]]
+    private let kinds: Set<RPCChange.Kind>
+    /// The caller knows an earlier state, and must miss nothing since.
+    private let goesOn: Bool
+
+    /// What admitted the caller to each bucket; also to one that has gone since, whose last changes may still be to tell.
+    private var requests: [BucketID: ClientRequest] = [:]
+    // What the last decision rests on.
+    private var buckets: [String: BucketInfo] = [:]
+    private var accessVersion: CommitPosition?
+    private var decided = ContinuousClock.now
+    private(set) var missingBucket: S3Error?
+
+    init(_ message: RPCWatchRequest, _ context: GRPCContext, _ service: MetadataService<Engine>) throws(S3Error) {
+        (self.service, self.context) = (service, context)
+        guard (1...Self.decisionCountMax).contains(message.buckets.count * max(1, message.prefixes.count)) else {
+            throw .invalid("the number of buckets times the number of prefixes must be from 1 to \(Self.decisionCountMax)")
+        }
+        for name in message.buckets { try BucketName.validate(name) }
+        goesOn = message.hasAfter
+        names = Set(message.buckets)
+        prefixes = message.prefixes.isEmpty ? [[]] : message.prefixes.map { Array($0.utf8) }
+        kinds = Set(message.kinds)
+        guard kinds.isSubset(of: ChangeRecord.Kind.allCases.map(RPCChange.Kind.init)) else {
+            throw .invalid("unknown change kind")
+        }
+    }
+
+    /// Whether the last decision holds for the newest state of this node.
+    var isAdmitted: Bool {
+        decided.millisecondsAgo < Self.decisionMilliseconds && service.engine.accessRecords.version == accessVersion
+            && names.allSatisfy { service.engine.bucketAtHand($0) == buckets[$0] }
+    }
+
+    /// Decides by the newest state, and by the time of now.
+    mutating func admit() async throws(S3Error) {
+        let (engine, access) = (service.engine, service.access)
+        (accessVersion, buckets) = (engine.accessRecords.version, [:])
+        let caller = try await service.newestCaller(context)
+        for name in names {
+            do throws(S3Error) {
+                for prefix in prefixes {
+                    let asked = ClientRequest(
+                        .listObjectVersions, by: caller, bucket: name,
+                        prefix: String(decoding: prefix, as: UTF8.self))
+                    let (info, request) = try await access.repeating(try await access.decidedAgain(asked)) {
+                        request throws(S3Error) in
+                        let bucket = try request.bucketReference()
+                        return try await request.answering { () async throws(EngineError) in
+                            (try await engine.getBucket(bucket, read: .eventual), request)
+                        }
+                    }
+                    // If the bucket changes between two prefixes, all are decided once more.
+                    if buckets[name] == nil { buckets[name] = info }
+                    guard buckets[name]?.id == info.id else { throw .accessChanged }
+                    if prefix == prefixes.last { requests[info.id] = request }
+                }
+            } catch {
+                guard error.code == "NoSuchBucket" else { throw error }
+                missingBucket = error
+            }
+        }
+        // The client goes on with another call, which knows the present buckets alone.
+        guard requests.count <= 10 * Self.decisionCountMax else { throw .accessChanged }
+        decided = .now
+    }
+
+    func sight(of record: ChangeRecord) throws(GRPCStatus) -> EncodedChanges.Sight {
+        guard kinds.isEmpty || kinds.contains(RPCChange.Kind(record.kind)),
+            prefixes.contains(where: { record.key.starts(with: $0) })
+        else { return .nothing }
+        guard let place = requests.index(forKey: record.bucketID) else {
+            guard goesOn, names.contains(record.bucket) else { return .nothing }
+            throw GRPCStatus(
+                S3Error(EngineError(.historyChanged, "the bucket was recreated: list it again, then watch from there")))
+        }
+        if record.tags.isEmpty { return .whole }
+        var request = requests.values[place]
+        if let version = record.versionID, version != .null { request.versionText = version.text }
+        do throws(S3Error) {
+            return try service.access.mayReadTags(of: record.key, nil, by: request) ? .whole : .withoutTags
+        } catch { throw GRPCStatus(error) }
+    }
+}
+
+extension ContinuousClock.Instant {
+    fileprivate var millisecondsAgo: UInt64 {
+        let (seconds, attoseconds) = (ContinuousClock.now - self).components
+        return UInt64(seconds) * 1000 + UInt64(attoseconds / 1_000_000_000_000_000)
+    }
+}

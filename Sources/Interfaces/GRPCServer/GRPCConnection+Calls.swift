@@ -1,0 +1,242 @@
+import HTTP1Server
+import Logging
+import NIOCore
+import NIOHPACK
+import NIOHTTP2
+
+extension GRPCConnection {
+    private static let headers: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
+    private static let trailers: HPACKHeaders = ["grpc-status": "0"]
+
+    // MARK: Handlers
+
+    /// The only message is here.
+    func start(_ call: GRPCCall, with message: ByteBuffer) {
+        guard unsentByteCount <= server.limits.unsentByteCountMaxPerConnection else {
+            end(call, GRPCStatus(.resourceExhausted, "The client is not reading its responses."))
+            return
+        }
+        if let deadline = call.context.deadline, deadline <= .now() {
+            end(call, .deadlineExceeded)
+            return
+        }
+        if let refusal = call.method?.shape?.refusal(of: message) { return end(call, refusal) }
+        switch call.method?.handler {
+        case .unary(let reply):
+            call.phase = .running
+            answer(call, reply(message, call.context))
+        case .serverStream(let respond): run(call) { try await respond(message, $0.context, $1) }
+        case .stream, nil: preconditionFailure("the handler takes one message")
+        }
+    }
+
+    private func answer(_ call: GRPCCall, _ reply: GRPCReply<GRPCEncodedMessage>) {
+        switch reply {
+        case .now(let message): respond(to: call, message)
+        case .failed(let status): end(call, status)
+        case .promised(let promise):
+            handlerBegins(call)
+            promise(
+                GRPCReplyPromise { reply in
+                    self.onLoop {
+                        self.handlerEnds(call)
+                        // Also for a client that has left, as its request may have been done. Only a task is not begun for it.
+                        let reply = reply()
+                        if call.phase == .running { self.answer(call, reply) }
+                    }
+                })
+            watchDeadline(of: call)
+        case .later(let produce):
+            run(call) { call, stream in
+                let message = try await produce()
+                stream.connection.onLoop { stream.connection.respond(to: call, message) }
+            }
+        }
+    }
+
+    /// Has a task answer the call, which ends well when `body` returns.
+    func run(_ call: GRPCCall, _ body: @escaping @Sendable (GRPCCall, GRPCStream) async throws -> Void) {
+        call.phase = .running
+        handlerBegins(call)
+        // Immediate: a handler that need not wait answers without a turn of the event loop.
+        let task = Task.immediate(executorPreference: loop.executor) {
+            var failure: (any Error)?
+            do {
+                try await body(call, GRPCStream(connection: self, call: call))
+            } catch {
+                failure = error
+            }
+            self.onLoop { [failure] in
+                self.handlerEnds(call)
+                guard call.phase == .running else { return }
+                let status = failure.map { GRPCStatus(thrown: $0) }
+                if let failure, status?.code == .unknown, status?.cause == nil {
+                    self.loop.logger.error("a handler failed", metadata: ["error": "\(failure)"])
+                }
+                self.end(call, status)
+            }
+        }
+        guard call.isHandlerAtWork else { return }
+        call.task = task
+        if call.phase == .ended { task.cancel() }
+        watchDeadline(of: call)
+    }
+
+    private func handlerBegins(_ call: GRPCCall) {
+        call.isHandlerAtWork = true
+    }
+
+    private func handlerEnds(_ call: GRPCCall) {
+        guard call.isHandlerAtWork else { return }
+        call.isHandlerAtWork = false
+        call.task = nil
+        if !call.isStreamOpen {
+            strayHandlerCount -= 1
+            release(call)
+        }
+    }
+
+    // MARK: Responses
+
+    private func respond(to call: GRPCCall, _ message: GRPCEncodedMessage) {
+        guard call.phase == .running else { return }
+        call.phase = .ended
+        server.counters.countCall(.ok)
+        count(message, unsentOf: call)
+        write(.headers(.init(headers: Self.headers)), on: call.id)
+        write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
+        write(.headers(.init(headers: Self.trailers, endStream: true)), on: call.id)
+        flushSoon()
+    }
+
+    /// Writes the last headers, unless they are written.
+    /// - Parameter status: nil: the call ended well.
+    func end(_ call: GRPCCall, _ status: GRPCStatus?) {
+        guard call.phase != .ended else { return }
+        writeOutput(of: call)
+        call.phase = .ended
+        server.counters.countCall(status?.code ?? .ok)
+        if let status { call.method?.onFailure?(status, call.context) }
+        var trailers = status?.trailers ?? Self.trailers
+        if !call.hasHeaders {
+            if status == nil {
+                write(.headers(.init(headers: Self.headers)), on: call.id)
+            } else {
+                if status?.code == .unimplemented { trailers.add(name: "grpc-accept-encoding", value: "identity") }
+                let own = trailers
+                trailers = Self.headers
+                trailers.add(contentsOf: own)
+            }
+        }
+        write(.headers(.init(headers: trailers, endStream: true)), on: call.id)
+        flushSoon()
+        call.stopWaiting()
+        call.task?.cancel()
+    }
+
+    func refuse(_ call: GRPCCall, _ refusal: GRPCRequestHead.Refusal) {
+        switch refusal {
+        case .grpc(let status): end(call, status)
+        case .http(let status):
+            call.phase = .ended
+            server.counters.countCall(.unknown)
+            write(.headers(.init(headers: [":status": status], endStream: true)), on: call.id)
+            flushSoon()
+        }
+    }
+
+    /// The stream is closed: nobody waits for the call any more, if it is not answered.
+    func streamClosed(_ id: HTTP2StreamID) {
+        guard let call = calls.removeValue(forKey: id) else { return }
+        call.isStreamOpen = false
+        unsentByteCount -= call.unsentByteCount
+        call.unsentByteCount = 0
+        if call.phase != .ended {
+            call.phase = .ended
+            server.counters.countCall(.cancelled)
+            call.stopWaiting()
+            call.task?.cancel()
+        }
+        if call.isHandlerAtWork { strayHandlerCount += 1 } else { release(call) }
+        countHeld()
+        if calls.isEmpty { fallSilent() }
+    }
+
+    // MARK: Streamed responses
+
+    /// - Returns: nil when the writer is to wait (`awaitRoom`).
+    func write(_ message: GRPCEncodedMessage, to call: GRPCCall) -> Result<Void, GRPCStatus>? {
+        guard call.phase == .running else { return .failure(.cancelled) }
+        count(message, unsentOf: call)
+        if call.output.readableBytes == 0 {
+            call.output = message.bytes
+            callsWithOutput.append(call)
+        } else {
+            call.output.writeImmutableBuffer(message.bytes)
+        }
+        flushSoon()
+        return call.unsentByteCount < server.limits.streamUnsentByteCountMax ? .success(()) : nil
+    }
+
+    /// - Parameter message: to be written before.
+    func awaitRoom(for call: GRPCCall, after message: GRPCEncodedMessage?, _ writer: GRPCStream.Writer) {
+        if let message, let result = write(message, to: call) {
+            writer.resume(returning: result)
+        } else if call.phase != .running {
+            writer.resume(returning: .failure(.cancelled))
+        } else {
+            precondition(call.writer == nil, "a stream is written by one task at a time")
+            call.writer = writer
+        }
+    }
+
+    /// Messages that were written in one turn of the loop, in one frame.
+    func writeOutput(of call: GRPCCall) {
+        guard call.output.readableBytes > 0, call.phase == .running else { return }
+        if !call.hasHeaders {
+            call.hasHeaders = true
+            write(.headers(.init(headers: Self.headers)), on: call.id)
+        }
+        write(.data(.init(data: .byteBuffer(call.output))), on: call.id)
+        call.output = ByteBuffer()
+    }
+
+    private func count(_ message: GRPCEncodedMessage, unsentOf call: GRPCCall) {
+        if call.unsentByteCount == 0 { call.lastSent = loop.now }
+        call.unsentByteCount += message.bytes.readableBytes
+        unsentByteCount += message.bytes.readableBytes
+        countHeld()
+    }
+
+    // MARK: Deadlines
+
+    /// One timer for all calls: most are answered long before.
+    private func watchDeadline(of call: GRPCCall) {
+        guard let deadline = call.context.deadline, call.phase == .running else { return }
+        if let callTimer {
+            guard deadline < callTimer.deadline else { return }
+            callTimer.task.cancel()
+        }
+        setCallTimer(deadline)
+    }
+
+    private func setCallTimer(_ deadline: NIODeadline) {
+        callTimer = (deadline, loop.eventLoop.scheduleTask(deadline: deadline) { self.checkDeadlines() })
+    }
+
+    private func checkDeadlines() {
+        callTimer = nil
+        let now = NIODeadline.now()
+        var next: NIODeadline?
+        for call in Array(calls.values) where call.phase != .ended {
+            guard let deadline = call.context.deadline else { continue }
+            if deadline <= now { end(call, .deadlineExceeded) } else { next = min(next ?? deadline, deadline) }
+        }
+        // A pause, so that many deadlines do not take more time than their calls.
+        if let next { setCallTimer(max(next, now + .milliseconds(1))) }
+    }
+}
+
+extension GRPCStatus {
+    static let deadlineExceeded = GRPCStatus(.deadlineExceeded, "The call's deadline has passed.")
+}

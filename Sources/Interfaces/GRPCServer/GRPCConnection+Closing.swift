@@ -1,0 +1,113 @@
+import HTTP1Server
+import NIOCore
+import NIOHTTP2
+
+extension GRPCConnection {
+    private static let farewell = HTTP2PingData(withInteger: 1)
+    private static let signOfLife = HTTP2PingData(withInteger: 2)
+
+    /// Tells the client to leave. It may have begun calls that have not arrived: they are answered, too, until it has answered the PING behind
+    /// the GOAWAY (RFC 9113, section 6.8).
+    func leave() {
+        switch phase {
+        case .opening: leaveAtOnce()
+        case .open:
+            phase = .leaving
+            deadline = loop.deadline(after: server.timeouts.leaving)
+            write(.goAway(lastStreamID: .maxID, errorCode: .noError, opaqueData: nil))
+            write(.ping(Self.farewell, ack: false))
+            flushSoon()
+            for call in Array(calls.values) where call.method?.isEndless == true { end(call, .stopping) }
+        case .leaving, .left, .closed: break
+        }
+    }
+
+    func receiveAnswer(to ping: HTTP2PingData) {
+        guard ping == Self.farewell, phase == .leaving else { return }
+        hasHeardFarewell = true
+        if calls.isEmpty { sayGoodbye() }
+    }
+
+    /// There is no call left.
+    func fallSilent() {
+        guard phase != .closed else { return }
+        place.fallSilent(at: loop.now)
+        switch phase {
+        case .leaving: if hasHeardFarewell { sayGoodbye() }
+        case .open: deadline = loop.deadline(after: server.timeouts.idle)
+        case .opening, .left, .closed: break
+        }
+    }
+
+    /// The client closes the connection. If the server did, the client could lose the last response to a reset (RFC 9112, section 9.6).
+    private func sayGoodbye() {
+        phase = .left
+        deadline = loop.deadline(after: server.timeouts.linger)
+        write(.goAway(lastStreamID: lastCallID, errorCode: .noError, opaqueData: nil))
+        flushSoon()
+    }
+
+    func leaveAtOnce() {
+        if phase == .open { write(.goAway(lastStreamID: lastCallID, errorCode: .noError, opaqueData: nil)) }
+        context?.flush()
+        closeNow()
+    }
+
+    func closeNow() {
+        context?.close(promise: nil)
+    }
+
+    func cutOff() {
+        for call in Array(calls.values) { end(call, call.phase == .receiving ? .stopping : .interrupted) }
+        context?.flush()
+        closeNow()
+    }
+
+    func checkTimeouts(now: NIODeadline) {
+        let timeouts = server.timeouts
+        if let unwritableSince, now - unwritableSince >= TimeAmount(timeouts.send) { return closeForTimeout() }
+        guard !calls.isEmpty else {
+            guard now >= deadline else { return }
+            switch phase {
+            case .open: leave()
+            case .opening: closeForTimeout()
+            case .leaving, .left, .closed: closeNow()
+            }
+            return
+        }
+        if now - lastInput >= TimeAmount(timeouts.silence) {
+            guard !isAwaitingLife else { return closeForTimeout() }
+            isAwaitingLife = true
+            lastInput = now
+            write(.ping(Self.signOfLife, ack: false))
+            flushSoon()
+        }
+        for call in Array(calls.values) {
+            if call.phase == .receiving {
+                // The client cannot be blamed for what it may not send.
+                if isAwaitingRoom(call) { call.start = now }
+                if let deadline = call.context.deadline, deadline <= now {
+                    end(call, .deadlineExceeded)
+                } else if now - call.start >= TimeAmount(timeouts.message) {
+                    end(call, GRPCStatus(.deadlineExceeded, "The message did not arrive in time."))
+                }
+            }
+            if call.unsentByteCount > 0, now - call.lastSent >= TimeAmount(timeouts.send) {
+                loop.counters.timeouts.increment()
+                write(.rstStream(.cancel), on: call.id)
+                flushSoon()
+            }
+        }
+    }
+
+    private func closeForTimeout() {
+        loop.counters.timeouts.increment()
+        closeNow()
+    }
+}
+
+extension GRPCStatus {
+    fileprivate static let stopping = GRPCStatus(.unavailable, "The server is stopping.")
+    /// Clients repeat what is UNAVAILABLE by themselves, and the handler may have done its work.
+    fileprivate static let interrupted = GRPCStatus(.unknown, "The server stopped before the call completed.")
+}

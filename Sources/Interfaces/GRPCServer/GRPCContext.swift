@@ -1,0 +1,36 @@
+package import HTTP1Server
+package import NIOCore
+package import NIOHPACK
+
+/// What a handler may know of its call besides the message.
+package struct GRPCContext: Sendable {
+    /// All that the client sent, `:path` and `user-agent` too. Names are in lower case.
+    package let headers: HPACKHeaders
+    /// When the client stops waiting. The server answers then by itself, and cancels the handler's task.
+    package let deadline: NIODeadline?
+    package let peer: GRPCPeer
+
+}
+
+/// The other end of a connection.
+package final class GRPCPeer: Sendable {
+    package let remoteAddress: SocketAddress?
+    /// The calls come over TLS.
+    package let isSecure: Bool
+    package let tlsVersion: TLSProtocolVersion?
+    /// What the client's certificate says of it; nil: it has shown none, or was asked for none. One that was shown has been verified.
+    package let certificate: String?
+    /// The loop of the connection, on which its handlers run.
+    package let eventLoop: any EventLoop
+
+    init(
+        remoteAddress: SocketAddress?, isSecure: Bool, tlsVersion: TLSProtocolVersion?, certificate: String?,
+        eventLoop: any EventLoop
+    ) {
+        self.remoteAddress = remoteAddress
+        self.isSecure = isSecure
+        self.tlsVersion = tlsVersion
+        self.certificate = certificate
+        self.eventLoop = eventLoop
+    }
+}

@@ -1,0 +1,111 @@
+import NIOCore
+package import SwiftProtobuf
+
+/// A service: its name and its methods, as they stand in the path of a call (`/rustfs.metadata.v1.Metadata/PutObject`).
+package struct GRPCService: Sendable {
+    /// With its package.
+    package var name: String
+    package var methods: [String: GRPCMethod]
+
+    /// For handlers that bound the work of decoding by themselves.
+    package init(name: String, methods: [String: GRPCMethod]) {
+        self.name = name
+        self.methods = methods
+    }
+
+    /// For requests that have no more than a name in them.
+    init(name: String, ofShortRequests methods: [String: GRPCMethod]) {
+        self.init(name: name, methods: methods)
+        for method in methods.keys { self.methods[method]?.shape = .short }
+    }
+
+    /// - Parameters:
+    ///   - descriptorSet: as of `GRPCReflection`. It tells what a request may cost to decode.
+    ///   - onFailure: is told of each call that ends with an error, on its event loop.
+    /// - Throws: if the descriptors cannot be read.
+    package init(
+        name: String, descriptorSet: String, onFailure: @escaping @Sendable (GRPCStatus, GRPCContext) -> Void,
+        methods: [String: GRPCMethod]
+    ) throws {
+        self.init(name: name, methods: methods)
+        for (method, shape) in try GRPCMessageShape.ofMethods(of: name, in: descriptorSet) {
+            self.methods[method]?.shape = shape
+            self.methods[method]?.onFailure = onFailure
+        }
+    }
+}
+
+/// What answers the calls of one method. Handlers run on the event loop of the client's connection, and so do their tasks: they must
+/// suspend, never block.
+package struct GRPCMethod: Sendable {
+    enum Handler: Sendable {
+        case unary(@Sendable (ByteBuffer, GRPCContext) -> GRPCReply<GRPCEncodedMessage>)
+        /// Runs when the client has sent its only message.
+        case serverStream(@Sendable (ByteBuffer, GRPCContext, GRPCStream) async throws -> Void)
+        /// Runs at once.
+        case stream(@Sendable (GRPCContext, GRPCStream) async throws -> Void)
+    }
+
+    let handler: Handler
+    /// Nil: only the length of its requests is bounded.
+    fileprivate(set) var shape: GRPCMessageShape?
+    fileprivate(set) var onFailure: (@Sendable (GRPCStatus, GRPCContext) -> Void)?
+    /// See `endless`.
+    private(set) var isEndless = false
+
+    /// The same method, whose calls go on until the client leaves, as those of a watch. A server that stops ends them first, with UNAVAILABLE,
+    /// instead of waiting for them.
+    package var endless: GRPCMethod {
+        var method = self
+        method.isEndless = true
+        return method
+    }
+
+    /// One message, one response.
+    package static func unary<Request: Message, Response: Message>(
+        _ reply: @escaping @Sendable (Request, GRPCContext) -> GRPCReply<Response>
+    ) -> GRPCMethod {
+        GRPCMethod(
+            handler: .unary { bytes, context in
+                do throws(GRPCStatus) {
+                    return reply(try Request(decoding: bytes), context).map { response throws(GRPCStatus) in
+                        try GRPCEncodedMessage(response)
+                    }
+                } catch {
+                    return .failed(error)
+                }
+            })
+    }
+
+    /// One message, many responses. The call ends well when `respond` returns. What it throws is as of `GRPCReply.later`.
+    package static func serverStream<Request: Message, Response: Message>(
+        _ respond: @escaping @Sendable (Request, GRPCContext, GRPCResponseWriter<Response>) async throws -> Void
+    ) -> GRPCMethod {
+        GRPCMethod(
+            handler: .serverStream { bytes, context, stream in
+                try await respond(try Request(decoding: bytes), context, GRPCResponseWriter(stream: stream))
+            })
+    }
+
+    /// Many messages, one response.
+    package static func clientStream<Request: Message, Response: Message>(
+        _ respond: @escaping @Sendable (GRPCRequestReader<Request>, GRPCContext) async throws -> Response
+    ) -> GRPCMethod {
+        GRPCMethod(
+            handler: .stream { context, stream in
+                let response = try await respond(GRPCRequestReader(stream: stream), context)
+                try await GRPCResponseWriter(stream: stream).write(response)
+            })
+    }
+
+    /// Many messages, many responses, in any order.
+    package static func stream<Request: Message, Response: Message>(
+        _ respond:
+            @escaping @Sendable (GRPCRequestReader<Request>, GRPCContext, GRPCResponseWriter<Response>) async throws -> Void
+    ) -> GRPCMethod {
+        GRPCMethod(
+            handler: .stream { context, stream in
+                try await respond(GRPCRequestReader(stream: stream), context, GRPCResponseWriter(stream: stream))
+            })
+    }
+}

@@ -1,0 +1,101 @@
+package import HTTP1Server
+package import Logging
+package import NIOCore
+import NIOHTTP2
+package import NIOSSL
+
+/// A gRPC server: turns the streams of connections into calls for the handlers of its services.
+///
+/// A unary call needs no task (see `GRPCReply`). A streaming one runs as one task on its connection's event loop.
+package typealias GRPCServer = TCPServer<GRPCServerPart>
+
+extension TCPServer<GRPCServerPart> {
+    package convenience init(
+        configuration: GRPCServerConfiguration, services: [GRPCService], eventLoopGroup: any EventLoopGroup, logger: Logger
+    ) {
+        var methods: [String: GRPCMethod] = [:]
+        for service in services {
+            for (name, method) in service.methods { methods["/\(service.name)/\(name)"] = method }
+        }
+        self.init(
+            host: configuration.host, port: configuration.port, tls: configuration.tls, limits: configuration.limits.gate,
+            checkInterval: configuration.timeouts.checkInterval, eventLoopGroup: eventLoopGroup, logger: logger
+        ) { GRPCServerPart(loop: $0, methods: methods, configuration: configuration) }
+    }
+}
+
+/// What the gRPC connections of one event loop share.
+///
+/// `@unchecked Sendable`: everything mutable is touched on the event loop only, where the connections are.
+package final class GRPCServerPart: ServerPart, @unchecked Sendable {
+    package static let applicationProtocol = "h2"
+
+    package let loop: ServerLoop
+    /// By their paths.
+    let methods: [String: GRPCMethod]
+    let limits: GRPCServerLimits
+    let timeouts: GRPCServerTimeouts
+    let counters = GRPCServerCounters()
+
+    private var pausedWriters: [GRPCStream.Writer] = []
+    private var lastPause = NIODeadline.now()
+
+    init(loop: ServerLoop, methods: [String: GRPCMethod], configuration: GRPCServerConfiguration) {
+        self.loop = loop
+        self.methods = methods
+        limits = configuration.limits
+        timeouts = configuration.timeouts
+    }
+
+    package func connect(
+        _ channel: any Channel, tls: NIOSSLServerHandler?, place: HTTPPlace
+    ) throws -> any ServedConnection {
+        let connection = GRPCConnection(server: self, isSecure: tls != nil, place: place)
+        // There is no call yet that could be refused. The connection leaves its place.
+        guard !place.isRefused else { throw TurnedAway() }
+        if let tls { try channel.pipeline.syncOperations.addHandler(tls) }
+        try channel.pipeline.syncOperations.addHandlers(makeProtocolHandler(for: connection), connection)
+        return connection
+    }
+
+    package func add(to statistics: inout GRPCServerStatistics) { counters.add(to: &statistics) }
+
+    /// Keeps the rules of HTTP/2 for `connection`.
+    private func makeProtocolHandler(for connection: GRPCConnection) -> NIOHTTP2Handler {
+        var settings = NIOHTTP2Handler.ConnectionConfiguration()
+        settings.initialSettings = [
+            HTTP2Setting(parameter: .maxConcurrentStreams, value: limits.callCountMaxPerConnection),
+            HTTP2Setting(parameter: .maxHeaderListSize, value: limits.headersByteCountMax),
+            HTTP2Setting(parameter: .initialWindowSize, value: limits.streamWindowByteCount),
+        ]
+        // What a client still sends of streams that were reset for it must not end the connection.
+        settings.maximumRecentlyResetStreams = limits.callCountMaxPerConnection
+        settings.maximumBufferedControlFrames = 10 * limits.callCountMaxPerConnection
+        settings.controlFrameRateLimit.maximumCount = limits.controlFrameCountMaxPerTenth
+        settings.controlFrameRateLimit.windowLength = .milliseconds(100)
+        var streams = NIOHTTP2Handler.StreamConfiguration()
+        streams.streamResetFrameRateLimit.maximumCount = limits.resetCountMaxPerTenth
+        streams.streamResetFrameRateLimit.windowLength = .milliseconds(100)
+        return NIOHTTP2Handler(
+            mode: .server, frameDelegate: connection, connectionConfiguration: settings, streamConfiguration: streams)
+    }
+
+    /// Lets the writer of a stream go on.
+    ///
+    /// An event loop runs its tasks as long as there are any, and the writer for a fast client always makes another. So now and then all
+    /// writers pause, and the loop looks at its sockets.
+    func resume(_ writer: GRPCStream.Writer) {
+        guard !pausedWriters.isEmpty || .now() - lastPause >= .milliseconds(5) else {
+            writer.resume(returning: .success(()))
+            return
+        }
+        pausedWriters.append(writer)
+        guard pausedWriters.count == 1 else { return }
+        loop.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(200)) {
+            let writers = self.pausedWriters
+            self.pausedWriters = []
+            self.lastPause = .now()
+            for writer in writers { writer.resume(returning: .success(())) }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import HTTP1Server
+import NIOCore
+package import SwiftProtobuf
+
+/// The messages of a client, read as they are wanted: what is not read is not sent beyond `streamWindowByteCount`. Used by one task
+/// at a time.
+package struct GRPCRequestReader<Request: Message>: Sendable {
+    let stream: GRPCStream
+
+    /// - Returns: nil when the client has sent its last one.
+    package func next() async throws(GRPCStatus) -> Request? {
+        guard let bytes = try await stream.next() else { return nil }
+        if let refusal = stream.call.method?.shape?.refusal(of: bytes) { throw refusal }
+        return try Request(decoding: bytes)
+    }
+}
+
+/// Writes messages to a client. Used by one task at a time.
+package struct GRPCResponseWriter<Response: Message>: Sendable {
+    let stream: GRPCStream
+
+    /// Suspends while too much waits for the client to read it.
+    /// - Throws: CANCELLED when the call is over.
+    package func write(_ message: Response) async throws(GRPCStatus) {
+        try await stream.write(try GRPCEncodedMessage(message))
+    }
+
+    package func write(_ message: GRPCEncodedMessage) async throws(GRPCStatus) {
+        try await stream.write(message)
+    }
+}
+
+/// A call as its task sees it. May be used from any executor; without a hop on the connection's own.
+struct GRPCStream: Sendable {
+    typealias Reader = CheckedContinuation<Result<ByteBuffer?, GRPCStatus>, Never>
+    typealias Writer = CheckedContinuation<Result<Void, GRPCStatus>, Never>
+
+    let connection: GRPCConnection
+    let call: GRPCCall
+
+    private var isInLoop: Bool { connection.loop.eventLoop.inEventLoop }
+
+    func next() async throws(GRPCStatus) -> ByteBuffer? {
+        if isInLoop, let result = connection.nextMessage(of: call) { return try result.get() }
+        return try await withTaskCancellationHandler {
+            await withCheckedContinuation { reader in
+                connection.onLoop { connection.read(call, reader) }
+                if Task.isCancelled { stopWaiting(\.reader) }
+            }
+        } onCancel: {
+            stopWaiting(\.reader)
+        }.get()
+    }
+
+    func write(_ message: GRPCEncodedMessage) async throws(GRPCStatus) {
+        var unwritten: GRPCEncodedMessage? = message
+        if isInLoop {
+            if let result = connection.write(message, to: call) { return try result.get() }
+            unwritten = nil
+        }
+        try await withTaskCancellationHandler {
+            await withCheckedContinuation { [unwritten] writer in
+                connection.onLoop { connection.awaitRoom(for: call, after: unwritten, writer) }
+                if Task.isCancelled { stopWaiting(\.writer) }
+            }
+        } onCancel: {
+            stopWaiting(\.writer)
+        }.get()
+    }
+
+    /// The task has been cancelled, perhaps by another one of the same call, which goes on.
+    private func stopWaiting<Value>(
+        _ waiting: any ReferenceWritableKeyPath<GRPCCall, CheckedContinuation<Result<Value, GRPCStatus>, Never>?> & Sendable
+    ) {
+        connection.onLoop {
+            call[keyPath: waiting]?.resume(returning: .failure(.cancelled))
+            call[keyPath: waiting] = nil
+        }
+    }
+}

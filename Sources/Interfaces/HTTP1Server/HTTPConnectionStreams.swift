@@ -1,0 +1,90 @@
+import NIOCore
+
+/// The body of one request, for its handler. May be pulled from any executor; without a hop on the connection's own.
+struct HTTPConnectionBody: HTTPBodyStream {
+    let connection: HTTPConnection
+    let exchangeNumber: UInt64
+
+    func next() async throws(HTTPBodyError) -> ByteBuffer? {
+        try await withCheckedContinuation { reader in
+            connection.onLoop { connection.pullBody(number: exchangeNumber, reader: reader) }
+        }.get()
+    }
+
+    func reserve(_ byteCount: Int) async throws(HTTPBodyError) {
+        try await withCheckedContinuation { reader in
+            connection.onLoop { connection.reserve(byteCount, number: exchangeNumber, reader: reader) }
+        }.get()
+    }
+}
+
+/// Writes the body of one response, for its handler.
+struct HTTPConnectionWriter: HTTPResponseWriter {
+    let connection: HTTPConnection
+    let exchangeNumber: UInt64
+
+    func write(_ bytes: ByteBuffer) async throws -> Int {
+        try await withCheckedContinuation { writer in
+            connection.onLoop { connection.writeBody(bytes, number: exchangeNumber) { writer.resume(returning: $0) } }
+        }.get()
+    }
+}
+
+/// Why a streamed response cannot go on.
+package enum HTTPResponseWriteError: Error, Sendable, Equatable {
+    case connectionClosed
+    /// More bytes than the response's declared length.
+    case moreThanDeclared
+}
+
+extension HTTPConnection {
+    /// At once where the caller is on the connection's event loop.
+    fileprivate func onLoop(_ body: @escaping @Sendable () -> Void) {
+        if loop.eventLoop.inEventLoop { body() } else { loop.eventLoop.execute(body) }
+    }
+
+    /// Tells the client to send its body.
+    func writeInterimResponse() {
+        server.counters.countResponse(status: 100)
+        input.write(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
+        flushSoon()
+    }
+
+    /// Hands the next bytes of the body to `reader`, and lets the client send more where there is room for it.
+    func pullBody(number: UInt64, reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>) {
+        guard exchange.number == number, exchange.body != nil else {
+            reader.resume(returning: .failure(.connectionClosed))
+            return
+        }
+        let wantedInput = exchange.body?.wantsInput(limits: server.limits) ?? false
+        if exchange.body?.awaitsInterimResponse == true {
+            exchange.body?.awaitsInterimResponse = false
+            writeInterimResponse()
+        }
+        exchange.body?.pull(reader, limits: server.limits)
+        countHeld()
+        if !wantedInput {
+            bodyWindow = HTTPByteWindow(start: loop.now, byteCount: 0)
+        }
+        readIfWanted()
+    }
+
+    /// All at once: readers that had some room and waited for more would wait for one another.
+    func reserve(_ byteCount: Int, number: UInt64, reader: CheckedContinuation<Result<Void, HTTPBodyError>, Never>) {
+        guard exchange.number == number, exchange.body != nil else {
+            reader.resume(returning: .failure(.connectionClosed))
+            return
+        }
+        precondition(exchange.reservation == nil && exchange.reservedByteCount == 0, "a body is reserved for once")
+        exchange.reservation = HTTPExchange.Reservation(byteCount: byteCount) { reader.resume(returning: $0) }
+        grantReservation()
+    }
+
+    func grantReservation() {
+        guard let reservation = exchange.reservation, findsRoom(for: .request) else { return }
+        exchange.reservation = nil
+        exchange.reservedByteCount = reservation.byteCount
+        countHeld()
+        reservation.reader(.success(()))
+    }
+}

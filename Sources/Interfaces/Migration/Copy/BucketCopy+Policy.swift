@@ -1,0 +1,142 @@
+import Foundation
+import NIOHTTP1
+import TextFormats
+
+/// How a source reads the policies of its buckets.
+package enum PolicyDialect: String, CaseIterable, Sendable {
+    /// As we do. They are copied as they are.
+    case aws
+    case minio
+}
+
+/// A bucket gets its policy after its objects, because the policy may deny the requests that copy them.
+extension BucketCopy {
+    /// A policy that the bucket is still to get.
+    struct PendingPolicy {
+        fileprivate let document: [UInt8]
+    }
+
+    /// Marks the policy that stands in for the source's until that one is installed.
+    private static let lockID = "LockedUntilMigrated"
+    /// MinIO names this owner for all buckets, in every installation.
+    private static let minIOOwnerID = "02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4"
+
+    /// Finds out which policy the bucket is to get, and locks the bucket if that policy denies something: users must not read
+    /// during the copy what they cannot read before and after it. A policy that the bucket has here stays.
+    /// - Parameter isInUse: if it has no policy, a client may have removed it.
+    /// - Throws: if the bucket cannot be locked.
+    func preparePolicy(of bucket: String, dialect: PolicyDialect?, isInUse: Bool) async throws -> PendingPolicy? {
+        let what = "\(bucket)?policy"
+        var pending: PendingPolicy?
+        var needsLock = false
+        await log.attempt(what) {
+            let present = try await target.setting("policy", of: bucket)
+            let isLocked = present?.text.contains("\"\(Self.lockID)\"") == true
+            // A policy that cannot be read may deny anything.
+            needsLock = present == nil && !isInUse && dialect != .minio
+            let theirs = try await source.setting("policy", of: bucket)
+            let dialect = if theirs == nil || dialect != nil { dialect } else { try await dialectOfSource(bucket) }
+            needsLock = false
+            let wanted = try theirs.flatMap { try wantedPolicy($0, of: bucket, dialect: dialect) }
+            if let wanted, isLocked || present == nil && !isInUse {
+                pending = PendingPolicy(document: wanted.document)
+                needsLock = !isLocked && wanted.deniesUsers
+            } else if let wanted {
+                guard present.map({ PolicyText.meaning(of: $0.text) }) != PolicyText.meaning(of: wanted.document.text) else {
+                    return
+                }
+                log.remark(what, "it differs from the existing policy, which is kept")
+            } else if isLocked {
+                try await target.send(.init(method: .DELETE, bucket: bucket, query: ["policy": ""]))
+            } else if let present, !isInUse, PolicyText.isPublic(present) {
+                throw MigrationError(
+                    "the bucket is public here but not at the source: delete its policy here if it should be private")
+            } else if present != nil {
+                log.remark(what, "it exists only here and is kept")
+            }
+        }
+        if needsLock {
+            try await retrying { try await lock(bucket) }
+            if pending == nil { log.remark(what, "the bucket stays locked for users until a run can read its policy") }
+        }
+        return pending
+    }
+
+    /// If the server refuses the policy, a locked bucket stays locked.
+    func install(_ policy: PendingPolicy, in bucket: String) async {
+        await log.attempt("\(bucket)?policy") {
+            do { try await put(policy, in: bucket) } catch let error as MigrationError where !error.isTransient {
+                guard PolicyText.hasDeny(policy.document), try await isLocked(bucket) else { throw error }
+                throw MigrationError(
+                    "\(error) (the bucket stays locked for all but the root user and this key until it has a policy)")
+            }
+        }
+    }
+
+    private func isLocked(_ bucket: String) async throws -> Bool {
+        try await target.setting("policy", of: bucket)?.text.contains("\"\(Self.lockID)\"") == true
+    }
+
+    private func put(_ policy: PendingPolicy, in bucket: String) async throws {
+        do { try await target.put("policy", policy.document, of: bucket) } catch let error as MigrationError
+            where error.status == 403
+        {
+            // The source may have got its public policy before the block that forbids new ones. The block was copied first,
+            // because the policy may deny every later request. So that one rule is lifted for a moment.
+            let name = "publicAccessBlock"
+            func rules(_ block: [UInt8]) throws -> Set<String> {
+                Set(try XMLReader.read(block).children.filter { $0.trimmedText.lowercased() == "true" }.map(\.name))
+            }
+            guard let block = try await target.setting(name, of: bucket),
+                let theirs = try await source.setting(name, of: bucket),
+                try rules(block).contains("BlockPublicPolicy"), try rules(block) == rules(theirs)
+            else { throw error }
+            let lifted = block.text.replacingOccurrences(of: "<BlockPublicPolicy>true<", with: "<BlockPublicPolicy>false<")
+            try await target.put(name, Array(lifted.utf8), of: bucket)
+            var refusal: (any Error)?
+            do { try await target.put("policy", policy.document, of: bucket) } catch { refusal = error }
+            await log.attempt("\(bucket)?\(name)") { try await target.put(name, block, of: bucket) }
+            if let refusal { throw refusal }
+        }
+    }
+
+    private func wantedPolicy(
+        _ theirs: [UInt8], of bucket: String, dialect: PolicyDialect?
+    ) throws -> (document: [UInt8], deniesUsers: Bool)? {
+        guard dialect == .minio else { return (theirs, PolicyText.hasDeny(theirs)) }
+        let translated = try MinIOPolicy(json: theirs).translated(forBucket: bucket)
+        log.note(translated, of: "\(bucket)?policy")
+        if let document = translated.document, PolicyText.isPublic(Array(document.utf8)) {
+            log.remark(
+                "\(bucket)?policy",
+                "`mc anonymous set none` does not recognize the translated policy: make the bucket private by deleting its policy"
+            )
+        }
+        return translated.document.map { (Array($0.utf8), false) }
+    }
+
+    /// A proxy may replace the header `Server`, but it leaves the list of buckets alone.
+    private func dialectOfSource(_ bucket: String) async throws -> PolicyDialect {
+        do {
+            let (headers, body) = try await source.send(.init())
+            let owner = try XMLReader.read(body).child("Owner")?.value("ID")
+            return headers.areOfMinIO || owner == Self.minIOOwnerID ? .minio : .aws
+        } catch let error as MigrationError where error.status == 403 {
+            let headers = try await source.send(.init(bucket: bucket, query: ["policy": ""])).headers
+            return headers.areOfMinIO ? .minio : .aws
+        }
+    }
+
+    private func lock(_ bucket: String) async throws {
+        let request = S3Client.Request(
+            method: .POST, headers: ["content-type": "application/x-www-form-urlencoded"],
+            body: Array("Action=GetCallerIdentity&Version=2011-06-15".utf8), service: "sts")
+        let caller = try await target.document("GetCallerIdentityResponse", request).child("GetCallerIdentityResult")
+        let document = """
+            {"Version":"2012-10-17","Statement":[{"Sid":"\(Self.lockID)","Effect":"Deny","Principal":"*","Action":"s3:*",\
+            "Resource":["arn:aws:s3:::\(bucket)","arn:aws:s3:::\(bucket)/*"],"Condition":{"StringNotEquals":\
+            {"aws:PrincipalType":"Account","aws:userid":"\(caller?.value("UserId") ?? "")"}}}]}
+            """
+        try await target.put("policy", Array(document.utf8), of: bucket)
+    }
+}

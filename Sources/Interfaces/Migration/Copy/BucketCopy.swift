@@ -1,0 +1,179 @@
+import MetadataState
+import Synchronization
+
+/// Copies buckets from one S3 endpoint to ours. It keeps no state: what is missing follows from the listings of the two.
+package final class BucketCopy: Sendable {
+    package struct Options: Sendable {
+        package var parallelCount = 8
+        package var copiesObjects = true
+        /// Keys that are copied by name, because the source may leave them out of its listings. Nil: nobody has looked for such keys.
+        package var unlisted: UnlistedKeys?
+        /// Where a key is another one here, the source's newest version is put over it.
+        package var overwrites = false
+        /// What is here already is compared by its bytes, not by its ETag.
+        package var comparesBytes = false
+        /// Nil: the source's answers tell.
+        package var policyDialect: PolicyDialect?
+
+        package init() {}
+    }
+
+    /// When so many keys in a row have failed for a transient reason, a server is gone.
+    private static let outageCountMax = 16
+
+    let source: S3Client
+    let target: S3Client
+    let log: MigrationLog
+    let options: Options
+    /// How many keys each bucket has by the source's own statistics, as far as it tells.
+    let keyCounts = Mutex<[String: Int]>([:])
+    private let outageCount = Atomic(0)
+
+    package init(from source: S3Client, to target: S3Client, options: Options, log: MigrationLog) {
+        (self.source, self.target, self.options, self.log) = (source, target, options, log)
+    }
+
+    /// - Parameter names: empty: all.
+    /// - Throws: `MigrationError` if a server is gone or does not list buckets. All else is in the report.
+    package func run(buckets names: [String]) async throws {
+        let existing = try await target.buckets()
+        let buckets = names.isEmpty ? try await source.buckets() : names
+        if options.copiesObjects { await lookForUnlistedKeys(in: buckets) }
+        for bucket in buckets {
+            do {
+                try await copy(bucket, existing: existing)
+                log.count { $0.buckets += 1 }
+            } catch let error where (error as? MigrationError)?.isTransient != true { log.fail(bucket, "\(error)") }
+        }
+    }
+
+    private func copy(_ bucket: String, existing: [String]) async throws {
+        let notes = KeyNote.bucketPrefix(for: bucket)
+        guard !existing.contains(where: { $0.hasPrefix(notes) }) else {
+            throw MigrationError(
+                "it was a read-through bucket, but is not one on this node: a copy would bring back objects that clients deleted"
+            )
+        }
+        let isNew = !existing.contains(bucket)
+        let isVersioned = try await retrying { try await prepare(bucket, isNew: isNew) }
+        let isReadThrough = try await retrying { try await self.isReadThrough(bucket) }
+        await copySettings(of: bucket, isInUse: isReadThrough && !isNew)
+        let policy = try await preparePolicy(of: bucket, dialect: options.policyDialect, isInUse: isReadThrough && !isNew)
+        if options.copiesObjects { try await copyObjects(of: bucket, isVersioned: isVersioned, isReadThrough: isReadThrough) }
+        if let policy { await install(policy, in: bucket) }
+    }
+
+    private func copyObjects(of bucket: String, isVersioned: Bool, isReadThrough: Bool) async throws {
+        var theirs = SourceListing(source, bucket: bucket, withVersions: isVersioned)
+        theirs.awaited = options.unlisted?[bucket] ?? []
+        if isReadThrough {
+            if options.overwrites || options.comparesBytes {
+                throw MigrationError(
+                    "it is a read-through bucket that clients can modify: nothing can be compared or overwritten")
+            }
+            try await inParallel(options.parallelCount) {
+                try await theirs.nextHistory()?.first?.key
+            } work: { [self] key in
+                try await attempt(key, in: bucket) { try await settle(key, in: bucket) }
+            }
+            return try await takeUnlisted(after: theirs, in: bucket) { [self] in try await settle($0, in: bucket) }
+        }
+        var ours = SourceListing(target, bucket: bucket, withVersions: true)
+        var surplusCount = 0
+        try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion])? in
+            let history = try await theirs.nextHistory()
+            while let key = try await ours.nextKey(), history.map({ key < $0[0].key }) ?? true {
+                _ = try await ours.nextHistory()
+                if options.unlisted?[bucket].contains(key) != true { surplusCount += 1 }
+            }
+            guard let history else { return nil }
+            return (history, try await ours.nextKey() == history[0].key ? try await ours.nextHistory() ?? [] : [])
+        } work: { [self] history, listed in
+            // An attempt that has failed may have had an effect. And a source may list its keys in another order than we do.
+            var known = listed.isEmpty ? nil : listed
+            try await attempt(history[0].key, in: bucket) {
+                let present =
+                    if let known = known.take() { known } else { try await target.history(of: history[0].key, in: bucket) }
+                try await copy(history, over: isVersioned ? present : present.suffix(1), in: bucket)
+            }
+        }
+        try await takeUnlisted(after: theirs, in: bucket) { [self] key in
+            let history = try await self.history(ofUnlisted: key, in: bucket, isVersioned: isVersioned)
+            let present = try await target.history(of: key, in: bucket)
+            try await copy(history, over: history[0].id == nil ? present.suffix(1) : present, in: bucket)
+        }
+        if surplusCount > 0 { log.remark(bucket, "keys that exist only here and are kept: \(surplusCount)") }
+    }
+
+    func attempt(_ key: ObjectKey, in bucket: String, _ body: () async throws -> Void) async throws {
+        do {
+            try await retrying(body)
+            outageCount.store(0, ordering: .relaxed)
+        } catch let error where !(error is CancellationError) {
+            log.fail("\(bucket)/\(key)", "\(error)")
+            guard (error as? MigrationError)?.isTransient == true else { return }
+            if outageCount.add(1, ordering: .relaxed).newValue >= Self.outageCountMax { throw error }
+        }
+    }
+
+    /// Such a bucket does not list its versions, which a copy from outside needs: none is made by mistake.
+    private func isReadThrough(_ bucket: String) async throws -> Bool {
+        do { try await target.send(.init(bucket: bucket, query: ["versions": "", "max-keys": "1"])) } catch let error
+            as MigrationError
+            where error.status == 501
+        {
+            return true
+        }
+        return false
+    }
+
+    /// The server copies a key before it answers a request that names a version of it, whether there is such a version or not.
+    private func settle(_ key: ObjectKey, in bucket: String) async throws {
+        do {
+            try await target.send(
+                .init(bucket: bucket, key: key, query: ["tagging": "", "versionId": "null"], seconds: 6 * 3600))
+        } catch let error as MigrationError where error.code == "NoSuchKey" {
+            throw MigrationError("the node cannot find it at its read-through source")
+        } catch let error as MigrationError where ["NoSuchVersion", "MethodNotAllowed"].contains(error.code) {}
+        log.count { $0.settled += 1 }
+    }
+
+    /// Both are oldest first. What is present must be the beginning of the history.
+    private func copy(_ history: [SourceVersion], over present: [SourceVersion], in bucket: String) async throws {
+        var sameCount = 0
+        for (theirs, ours) in zip(history, present) {
+            guard try await isSame(theirs, ours, in: bucket) else { break }
+            sameCount += 1
+        }
+        var missing = history[sameCount...]
+        if sameCount < present.count, let theirs = history.last, let ours = present.last {
+            guard options.overwrites else {
+                throw MigrationError("it differs from the existing object, which is kept (see --overwrite)")
+            }
+            missing = try await isSame(theirs, ours, in: bucket) ? [] : [theirs]
+            if history.count > 1 { log.remark("\(bucket)/\(theirs.key)", "its older versions differ from those here") }
+        }
+        let copy = EndpointTarget(client: target, bucket: bucket, key: history[0].key, newest: present.last)
+        for version in missing {
+            if version.isDeleteMarker {
+                try await copy.putDeleteMarker()
+            } else {
+                let object = try await SourceObject(source, bucket: bucket, key: version.key, version: version.id)
+                let isChecked = try await object.copy(to: copy) { [log] count in log.count { $0.bytes += UInt64(count) } }
+                if !isChecked { log.count { $0.unchecked += 1 } }
+            }
+            log.count { $0.copied += 1 }
+        }
+        log.count { $0.present += sameCount }
+    }
+
+    private func isSame(_ theirs: SourceVersion, _ ours: SourceVersion, in bucket: String) async throws -> Bool {
+        guard theirs.isDeleteMarker == ours.isDeleteMarker, theirs.size == ours.size else { return false }
+        if theirs.isDeleteMarker || theirs.etag == ours.etag && !options.comparesBytes { return true }
+        // The copy of an encrypted object has another ETag.
+        let original = try await SourceObject(source, bucket: bucket, key: theirs.key, version: theirs.id)
+        let copy = try await SourceObject(target, bucket: bucket, key: ours.key, version: ours.id)
+        guard original.headers == copy.headers else { return false }
+        return try await original.md5() == copy.md5()
+    }
+}

@@ -1,0 +1,107 @@
+import Engines
+import MetadataState
+import NIOCore
+
+/// A bucket whose objects are partly at the source, as one request sees it. docs/decisions/0021-migration.md has the reasons.
+struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
+    let engine: Engine
+    let source: S3Client
+    /// From a linearizable read, after which the reads of this node need not wait again.
+    let info: BucketInfo
+
+    /// For what the service does itself.
+    var reference: BucketReference { BucketReference(name: info.name, requiredOwner: nil) }
+    var notes: BucketReference {
+        BucketReference(name: KeyNote.bucketPrefix(for: info.name) + "\(info.id.value)", requiredOwner: info.owner.canonicalID)
+    }
+
+    func note(_ key: ObjectKey, read: ReadOptions = .eventual) async throws(EngineError) -> KeyNote {
+        do { return KeyNote(try await engine.headObject(GetObject(bucket: notes, key: key, read: read)).etag) } catch {
+            guard error.code == .noSuchKey || error.code == .noSuchBucket else { throw error }
+            return .untouched
+        }
+    }
+
+    /// Whether the key has an object or a delete marker here.
+    func isHere(_ key: ObjectKey) async throws(EngineError) -> Bool {
+        do { _ = try await engine.headObject(GetObject(bucket: reference, key: key, read: .eventual)) } catch {
+            guard error.code == .noSuchKey else { throw error }
+            return error.deleteMarker != nil
+        }
+        return true
+    }
+
+    /// Whether what is here counts. Once that is so, it stays so: nothing is removed from a key that is not settled.
+    func counts(_ key: ObjectKey) async throws(EngineError) -> Bool {
+        // In this order: if there is no note afterwards, there was none when the key was looked at.
+        let isHere = try await isHere(key)
+        let note = try await note(key)
+        return note == .settled || note == .untouched && isHere
+    }
+
+    /// Makes the change and moves the note in one transaction.
+    /// - Throws: `.preconditionFailed` if somebody else has moved it.
+    func commit(_ change: MetadataChange?, moving key: ObjectKey, from old: KeyNote, to new: KeyNote)
+        async throws(EngineError)
+    {
+        if engine.bucketAtHand(notes.name) == nil {
+            do {
+                try await engine.write(CreateBucket(name: notes.name, owner: info.owner, location: info.location))
+            } catch {
+                guard error.code == .bucketAlreadyOwnedByYou else { throw error }
+            }
+        }
+        let note = PutObject(
+            bucket: notes, key: key, body: .inline(ByteBuffer()), etag: new.etag, owner: info.owner,
+            conditions: old == .untouched ? WriteConditions(ifNoneMatch: [.any]) : WriteConditions(ifMatch: [.tag(old.etag)]))
+        if case .refused(_, let error) = try await engine.commit([.putObject(note)] + (change.map { [$0] } ?? [])) {
+            throw error
+        }
+    }
+
+    /// Gives up what the source has of a key: nothing, or an object without versions that the caller deletes.
+    func forget(_ key: ObjectKey, by caller: BucketReference) async throws(EngineError) {
+        guard try await note(key) == .untouched else { return }
+        do {
+            try await commit(.checkObject(CheckObject(bucket: caller, key: key)), moving: key, from: .untouched, to: .settled)
+        } catch {
+            guard error.code == .preconditionFailed else { throw error }
+        }
+    }
+
+    /// Copies what is missing of a key. Other nodes may do the same: each version is taken by the one that comes first.
+    /// - Parameter unchecked: called for a version that has no checksum at the source.
+    /// - Throws: `.noSuchKey` if neither side has it. That leaves no note: a reader could ask for any number of such keys.
+    func settle(_ key: ObjectKey, unchecked: () -> Void) async throws {
+        while case let note = try await note(key, read: .linearizable), note != .settled {
+            do { return try await settle(key, from: note, unchecked) } catch let error as EngineError
+                where error.code == .preconditionFailed
+            {}
+        }
+    }
+
+    private func settle(_ key: ObjectKey, from note: KeyNote, _ unchecked: () -> Void) async throws {
+        var step = EngineTarget(bucket: self, key: key, old: note, new: .settled)
+        if note == .untouched, try await isHere(key) { return try await step.commit(nil) }
+        let history = info.versioning == .enabled ? try await source.history(of: key, in: info.name) : []
+        // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
+        if history.isEmpty {
+            guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
+                if note == .untouched { throw EngineError(.noSuchKey) }
+                return try await step.commit(nil)
+            }
+            if try await !object.copy(to: step) { unchecked() }
+            return
+        }
+        // The newest one in any case, even if the source has lost versions since the first ones were taken.
+        for index in min(Int(clamping: note.etag.low), history.count - 1)..<history.count {
+            step.new = index == history.count - 1 ? .settled : .partial(UInt64(index + 1))
+            if history[index].isDeleteMarker {
+                try await step.commit(.deleteObject(DeleteObject(bucket: reference, key: key, owner: info.owner)))
+            } else if try await !SourceObject(source, bucket: info.name, key: key, version: history[index].id).copy(to: step) {
+                unchecked()
+            }
+            step.old = step.new
+        }
+    }
+}

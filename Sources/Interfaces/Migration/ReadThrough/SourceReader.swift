@@ -1,0 +1,58 @@
+import Engines
+import Logging
+import MetadataState
+import NIOCore
+
+/// An object at the source, for a client.
+actor SourceReader: ObjectBodyReader {
+    /// Of one request to the source, which a slow client keeps open.
+    private static let windowByteCountMax: UInt64 = 64 << 20
+
+    private let object: SourceObject
+    private let logger: Logger
+    private var window: SourceBytes?
+    private var pending = ByteBuffer()
+    /// Where `pending` begins.
+    private var position: UInt64 = 0
+
+    init(_ object: SourceObject, logger: Logger) {
+        self.object = object
+        self.logger = logger
+    }
+
+    nonisolated var inlineBytes: ByteBuffer? { nil }
+
+    func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
+        guard offset < object.size else { return ByteBuffer() }
+        if offset != position { (window, pending, position) = (nil, ByteBuffer(), offset) }
+        do {
+            while pending.readableBytes == 0 {
+                if let bytes = try await window?.next() {
+                    pending = bytes
+                    continue
+                }
+                // Where the client's range ends is not known here: the longer it reads, the more is asked for.
+                let count = max(UInt64(maxByteCount), min(8 * (window?.byteCount ?? 0), Self.windowByteCountMax))
+                window = try await object.bytes(offset..<min(offset + count, object.size), checks: .init(computesMD5: false))
+            }
+        } catch { throw EngineError(readingThrough: error, logger) }
+        let bytes = pending.readSlice(length: min(maxByteCount, pending.readableBytes)) ?? ByteBuffer()
+        position += UInt64(bytes.readableBytes)
+        return bytes
+    }
+}
+
+extension EngineError {
+    /// Whatever is wrong with the source, it is never "not found".
+    init(readingThrough error: any Error, _ logger: Logger) {
+        guard let failure = error as? MigrationError else {
+            self = error as? EngineError ?? EngineError(.unavailable)
+            return
+        }
+        // The source's own message may have a key in it.
+        let reason = failure.status == 0 ? failure.description : "it returned \(failure.status) \(failure.code)"
+        logger.warning("The source of a read-through bucket has failed", metadata: ["reason": "\(reason)"])
+        let isLasting = failure.kind == .unusable || failure.code == "InvalidRequest"
+        self.init(isLasting ? .limitExceeded : .unavailable, "It cannot be fetched from the previous server: \(reason)")
+    }
+}

@@ -1,0 +1,92 @@
+import MetadataState
+
+/// Goes through a bucket, page by page or key by key.
+struct SourceListing {
+    /// A key's history is held in memory. MinIO allows a tenth of this by default.
+    private static let versionCountMax = 100_000
+
+    private let client: S3Client
+    let withVersions: Bool
+    private var request: S3Client.Request?
+    private var pending: ArraySlice<SourceVersion> = []
+    /// That `nextHistory` has given.
+    private(set) var keyCount = 0
+    /// `nextHistory` strikes out each key that it gives.
+    var awaited: Set<ObjectKey> = []
+
+    init(_ client: S3Client, bucket: String, withVersions: Bool, query: [String: String?] = [:]) {
+        self.client = client
+        self.withVersions = withVersions
+        var query = query
+        query["encoding-type"] = "url"
+        if withVersions { query["versions"] = "" } else { query["list-type"] = "2" }
+        request = S3Client.Request(bucket: bucket, query: query)
+    }
+
+    mutating func nextPage() async throws -> SourcePage? {
+        guard let asked = request else { return nil }
+        let root = withVersions ? "ListVersionsResult" : "ListBucketResult"
+        let page: SourcePage
+        do { page = try SourcePage(try await client.document(root, asked)) } catch let error as MigrationError
+            where error.isImpossibleKey && asked.query["prefix"] != nil
+        {
+            return nil
+        }
+        if let next = page.next { request?.query.merge(next) { $1 } } else { request = nil }
+        guard request?.query != asked.query else { throw MigrationError("a listing does not advance") }
+        return page
+    }
+
+    /// The key that `nextHistory` gives.
+    mutating func nextKey() async throws -> ObjectKey? {
+        while pending.isEmpty, let page = try await nextPage() { pending = page.versions[...] }
+        return pending.first?.key
+    }
+
+    /// All versions of the next key, oldest first.
+    mutating func nextHistory() async throws -> [SourceVersion]? {
+        guard let key = try await nextKey() else { return nil }
+        var history: [SourceVersion] = []
+        while try await nextKey() == key {
+            history.append(pending.removeFirst())
+            guard history.count <= Self.versionCountMax else {
+                throw MigrationError("a key has more than \(Self.versionCountMax) versions")
+            }
+        }
+        keyCount += 1
+        awaited.remove(key)
+        return history.reversed()
+    }
+}
+
+extension S3Client {
+    /// Room for ten million buckets. It ends the listing of a server that makes up a new token every time.
+    private static var bucketPageCountMax: Int { 10_000 }
+
+    /// Always asks for pages: AWS refuses any other request of an account that may have more than 10,000 buckets.
+    func buckets() async throws -> [String] {
+        var (names, tokens) = (Set<String>(), Set<String>())
+        var request = Request(query: ["max-buckets": "1000"])
+        while true {
+            let page = try SourceBucketPage(try await document("ListAllMyBucketsResult", request))
+            names.formUnion(page.names)
+            guard let token = page.continuationToken else { return names.sorted() }
+            guard tokens.insert(token).inserted, tokens.count < Self.bucketPageCountMax else {
+                throw MigrationError("the list of buckets does not end")
+            }
+            request.query["continuation-token"] = token
+        }
+    }
+
+    /// All versions of one key, oldest first.
+    func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
+        var listing = SourceListing(
+            self, bucket: bucket, withVersions: true, query: ["prefix": key.description, "max-keys": "100"])
+        return try await listing.nextKey() == key ? try await listing.nextHistory() ?? [] : []
+    }
+}
+
+extension MigrationError {
+    /// MinIO has no keys that could not be names of files, such as `a//b`.
+    var isImpossibleKey: Bool { ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(code) }
+}

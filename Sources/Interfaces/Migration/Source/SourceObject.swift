@@ -1,0 +1,207 @@
+import Authorization
+import Crypto
+import MetadataState
+import NIOHTTP1
+import S3API
+import SharedOperations
+import TextFormats
+
+/// A version of an object at another server.
+struct SourceObject: Sendable {
+    private let client: S3Client
+    /// Asks for these very bytes.
+    private var request: S3Client.Request
+    let head: SourceHead
+    /// Metadata and tags, as PutObject takes them.
+    private(set) var headers: [String: String]
+
+    var size: UInt64 { head.size }
+    var etag: EntityTag { head.etag }
+
+    /// - Parameter version: nil: the newest.
+    init(_ client: S3Client, bucket: String, key: ObjectKey, version: String?) async throws {
+        self.client = client
+        request = S3Client.Request(bucket: bucket, key: key, query: ["versionId": version])
+        var (asking, tagging) = (request, request)
+        asking.method = .HEAD
+        asking.headers["x-amz-checksum-mode"] = "ENABLED"
+        let found: HTTPHeaders
+        do { found = try await client.send(asking).headers } catch let error as MigrationError
+            where (400..<500).contains(error.status) && !error.isTransient
+        {
+            // Only the answer to a GET says why: a missing bucket is no missing key.
+            found = try await client.open(request).headers
+        }
+        let head = try SourceHead(found)
+        self.head = head
+        headers = head.metadata
+        request.headers["if-match"] = head.tag
+        // Not every server tells in its headers whether there are tags, and policies depend on them.
+        tagging.query["tagging"] = ""
+        do {
+            let tags = try await client.document("Tagging", tagging).child("TagSet")?.children ?? []
+            if tags.isEmpty { return }
+            headers["x-amz-tagging"] =
+                tags.map { ResourceTag(key: $0.child("Key")?.text ?? "", value: $0.child("Value")?.text ?? "") }
+                .sorted { $0.key < $1.key }.headerText
+        } catch let error as MigrationError where error.status == 501 {}
+    }
+
+    /// The newest version; nil: the server says that there is none.
+    static func find(_ client: S3Client, bucket: String, key: ObjectKey) async throws -> SourceObject? {
+        // Rights and deletions are those of the key that was asked for, so no other one must answer for it.
+        if key.mayNameAnother {
+            // Asked for one key, MinIO looks the prefix up as an object, and repeats it.
+            var listing = SourceListing(
+                client, bucket: bucket, withVersions: false, query: ["prefix": key.description, "max-keys": "2"])
+            guard try await listing.nextKey() == key else { return nil }
+        }
+        do { return try await SourceObject(client, bucket: bucket, key: key, version: nil) } catch let error as MigrationError
+            where error.code == "NoSuchKey" || error.isImpossibleKey
+        {
+            return nil
+        }
+    }
+
+    func attributes() throws -> StoredAttributes {
+        do throws(S3Error) {
+            return try StoredAttributes(HTTPHeaders(headers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }))
+        } catch {
+            throw MigrationError("\(error.code): \(error.message)")
+        }
+    }
+
+    func bytes(
+        _ range: Range<UInt64>, checks: SourceBytes.Checks = .init(), progress: @escaping @Sendable (Int) -> Void = { _ in }
+    ) async throws -> SourceBytes {
+        var request = request
+        let span = range == 0..<size ? nil : "\(range.lowerBound)-\(range.upperBound - 1)"
+        request.headers["range"] = span.map { "bytes=\($0)" }
+        let (found, body) = try await client.open(request)
+        guard EntityTag(ofSource: found.first(name: "etag") ?? "") == etag,
+            span == nil || found.first(name: "content-range") == span.map({ "bytes \($0)/\(size)" })
+        else { throw MigrationError("the response does not match the requested ETag or range") }
+        return SourceBytes(body, byteCount: UInt64(range.count), checks: checks, progress: progress)
+    }
+
+    /// Reads all of it, or of the range.
+    func md5(of range: Range<UInt64>? = nil) async throws -> EntityTag {
+        let all = try await bytes(range ?? 0..<size)
+        while try await all.next() != nil {}
+        return await all.md5
+    }
+
+    /// Copies it in the parts that it was uploaded in, so that the copy has the same ETag. With wrong bytes it never appears.
+    /// - Returns: whether the source has a checksum to compare with.
+    func copy(to target: some CopyTarget, progress: @escaping @Sendable (Int) -> Void = { _ in }) async throws -> Bool {
+        _ = try attributes()
+        if etag.partCount == 0, size <= SourceHead.partByteCounts.upperBound {
+            return try await copyWhole(to: target, progress)
+        }
+        let original = try await originalParts()
+        let upload = try await target.beginUpload(self)
+        do {
+            let ranges = original ?? evenParts
+            var (parts, sum) = ([EntityTag](), PartsChecksum(head.checksum, areOriginal: original != nil))
+            for range in ranges {
+                try await retrying(with: client.backoff) {
+                    let part = try await bytes(range, checks: .init(summer: sum.nextSummer), progress: progress)
+                    try await target.putPart(UInt16(parts.count + 1), part, of: upload)
+                    parts.append(await part.md5)
+                    sum.add(await part.summer)
+                }
+            }
+            let isChecked = try await check(parts, read: ranges, areOriginal: original != nil, sum)
+            try await target.complete(upload, parts)
+            return isChecked
+        } catch {
+            // In a task of its own, because this one may be cancelled.
+            await Task { await target.abort(upload) }.value
+            throw error
+        }
+    }
+
+    private func copyWhole(to target: some CopyTarget, _ progress: @escaping @Sendable (Int) -> Void) async throws -> Bool {
+        var checks = SourceBytes.Checks(summer: ContentHasher(md5: false, checksum: head.checksum?.algorithm))
+        checks.checksum = head.checksum
+        if head.digest == .certain || head.digest == .likely && head.checksum == nil { checks.md5 = etag }
+        let first = try await bytes(0..<size, checks: checks, progress: progress)
+        do { try await target.put(self, first) } catch {
+            guard head.digest == .likely, checks.md5 != nil, await first.hasMismatched else { throw error }
+            // Either the tag is no MD5, or the bytes were damaged on their way. Then they do not come the same way twice.
+            checks.md5 = await first.md5
+            try await target.put(self, try await bytes(0..<size, checks: checks, progress: progress))
+            return false
+        }
+        return checks.md5 != nil || checks.checksum != nil
+    }
+
+    /// - Returns: whether the source has a checksum to compare with.
+    private func check(_ parts: [EntityTag], read ranges: [Range<UInt64>], areOriginal: Bool, _ sum: PartsChecksum) async throws
+        -> Bool
+    {
+        if etag == EntityTag(md5: Array(Insecure.MD5.hash(data: parts.flatMap(\.digest))), partCount: UInt16(parts.count)) {
+            return true
+        }
+        if let matches = sum.matches {
+            guard matches else { throw MigrationError.mismatch }
+            return true
+        }
+        // MinIO with `--no-compat` gives objects of one piece a random tag that ends in -1.
+        guard head.digest != .absent, areOriginal, etag.partCount > 1 else { return false }
+        guard head.digest == .likely else { throw MigrationError.mismatch }
+        for (range, part) in zip(ranges, parts) {
+            guard try await md5(of: range) == part else { throw MigrationError.mismatch }
+        }
+        return false
+    }
+
+    private var evenParts: [Range<UInt64>] {
+        let step = max(64 << 20, size / SourceHead.partCountMax + 1)
+        return stride(from: 0, to: max(size, 1), by: Int(step)).map { $0..<min($0 + step, size) }
+    }
+
+    /// Nil: the server does not tell them, or they could not be parts here.
+    private func originalParts() async throws -> [Range<UInt64>]? {
+        guard (2...SourceHead.partCountMax).contains(UInt64(etag.partCount)) else {
+            return size <= SourceHead.partByteCounts.upperBound ? [0..<size] : nil
+        }
+        var (parts, end) = ([Range<UInt64>](), UInt64(0))
+        var head = request
+        head.method = .HEAD
+        for number in 1...etag.partCount {
+            head.query["partNumber"] = "\(number)"
+            let found: HTTPHeaders
+            do { found = try await client.send(head).headers } catch let error as MigrationError where !error.isTransient {
+                return nil
+            }
+            guard let count = found.first(name: "content-length").flatMap(SourceHead.size), count <= size - end,
+                count <= SourceHead.partByteCounts.upperBound,
+                count >= (number == etag.partCount ? 1 : SourceHead.partByteCounts.lowerBound)
+            else { return nil }
+            parts.append(end..<end + count)
+            end += count
+        }
+        return end == size ? parts : nil
+    }
+}
+
+extension ObjectKey {
+    /// To a server that takes keys for paths. MinIO answers for `/a` with `a`, and for `a__XLDIR__` with `a/`.
+    fileprivate var mayNameAnother: Bool {
+        let steps = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        return steps.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } } || bytes.contains(UInt8(ascii: "\\"))
+            || bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
+    }
+}
+
+/// Where one version is copied to: our S3 endpoint, or the engine.
+protocol CopyTarget: Sendable {
+    associatedtype Upload: Sendable
+
+    func put(_ object: SourceObject, _ bytes: SourceBytes) async throws
+    func beginUpload(_ object: SourceObject) async throws -> Upload
+    func putPart(_ number: UInt16, _ bytes: SourceBytes, of upload: Upload) async throws
+    func complete(_ upload: Upload, _ parts: [EntityTag]) async throws
+    func abort(_ upload: Upload) async
+}

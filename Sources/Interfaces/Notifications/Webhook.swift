@@ -1,0 +1,48 @@
+package import Addresses
+import Crypto
+import Foundation
+import WebRequests
+
+/// A target that is asked by HTTP: each message is the body of a POST, and taken if the answer is a 2xx, whatever its body.
+package struct Webhook: EventTarget {
+    package let arn: String
+    package let name: String
+    private let url: ServiceURL
+    private let secret: String?
+    private let authorityFile: String?
+    private let secondsMax: Int64
+
+    /// - Parameters:
+    ///   - secret: nil: messages are not signed.
+    ///   - authorityFile: PEM; nil: the system's authorities.
+    package init(
+        name: String, region: String, url: ServiceURL, secret: String?, authorityFile: String?, secondsMax: Int64
+    ) {
+        arn = "arn:rustfs:sqs:\(region):\(name):webhook"
+        (self.name, self.url, self.secret, self.authorityFile) = (name, url, secret, authorityFile)
+        self.secondsMax = secondsMax
+    }
+
+    package func take(_ message: [UInt8]) async throws(DeliveryProblem) {
+        var request = WebRequest(url)
+        request.headers = [("Content-Type", "application/json")]
+        if let secret {
+            let signature = Self.signature(of: message, secret: secret, secondsSince1970: Int(Date().timeIntervalSince1970))
+            request.headers.append(("X-Rustfs-Signature", signature))
+        }
+        request.body = message
+        (request.authorityFile, request.secondsMax) = (authorityFile, secondsMax)
+        let status: Int
+        do throws(WebFailure) { status = try await request.sendForStatus() } catch { throw DeliveryProblem(error.description) }
+        guard (200..<300).contains(status) else { throw DeliveryProblem("it returned status \(status)") }
+    }
+
+    /// The value of `X-Rustfs-Signature`. The time is signed with the message, so that a receiver can refuse old ones.
+    package static func signature(of message: [UInt8], secret: String, secondsSince1970: Int) -> String {
+        var code = HMAC<SHA256>(key: SymmetricKey(data: Array(secret.utf8)))
+        code.update(data: Array("\(secondsSince1970).".utf8))
+        code.update(data: message)
+        let digits = code.finalize().map { byte in (byte < 16 ? "0" : "") + String(byte, radix: 16) }
+        return "t=\(secondsSince1970),v1=\(digits.joined())"
+    }
+}

@@ -1,0 +1,178 @@
+import AccessPolicy
+package import Authorization
+import Engines
+import HTTP1Server
+import MetadataState
+package import NIOCore
+import NIOHTTP1
+
+/// Get, Put and Delete of what a bucket's owner can say about it: policy, CORS, public access block (also that of the account).
+/// Access control lists and ownership controls are in `AccessControl.swift`.
+extension S3Operations {
+    // MARK: Policy
+
+    func getBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let policy = try await storedPolicy(request)
+        return HTTPResponse(
+            status: .ok, headers: ["Content-Type": "application/json"], body: .bytes(ByteBuffer(bytes: policy.text)))
+    }
+
+    func putBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        // First of all: strangers learn nothing of their policies' faults.
+        let stored = try await stored(.publicAccessBlock, request)
+        var block = stored.isEmpty ? PublicAccessBlock() : try PublicAccessBlock(stored: stored)
+        if let ofAccount = engine.accessRecords.publicAccessBlock(of: request.facts.bucketOwner) { block.formUnion(ofAccount) }
+        let tooLarge = S3Error("MalformedPolicy", .badRequest, "Policy is larger than \(Policy.byteCountMax) bytes")
+        let bytes = Array(try await request.body.collect(upTo: Policy.byteCountMax, else: tooLarge).bytes.readableBytesView)
+        let policy = try await BucketPolicy(toPut: bytes, on: request.bucket, engine, accounts: access.credentials)
+        if block.contains(.blockPublicPolicy), try isPublic(policy, request) {
+            throw .accessDenied(
+                "The public access block of the bucket or its owner's account does not allow public policies.")
+        }
+        return try await store(.policy, policy.stored, request, status: .noContent)
+    }
+
+    func deleteBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        try await store(.policy, [], request, status: .noContent)
+    }
+
+    func getBucketPolicyStatus(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let isPublic = try isPublic(try await storedPolicy(request), request)
+        var document = XMLWriter(root: "PolicyStatus")
+        document.element("IsPublic", isPublic)
+        return HTTPResponse(status: .ok, headers: .xml, body: .bytes(document.finish(root: "PolicyStatus")))
+    }
+
+    private func storedPolicy(_ request: S3Request) async throws(S3Error) -> BucketPolicy {
+        let bytes = try await stored(.policy, request)
+        guard !bytes.isEmpty else { throw .noSuchBucketPolicy(request) }
+        return BucketPolicy(stored: bytes)
+    }
+
+    private func isPublic(_ policy: BucketPolicy, _ request: S3Request) throws(S3Error) -> Bool {
+        try request.answering { () throws(EngineError) in try policy.compiled(for: request.bucket) }.isPublic
+    }
+
+    // MARK: CORS
+
+    func getBucketCors(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        try await answer(.cors, request) {
+            S3Error("NoSuchCORSConfiguration", .notFound, "The CORS configuration does not exist", details: $0)
+        }
+    }
+
+    func putBucketCors(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let configuration = try await document(
+            of: request, root: "CORSConfiguration", byteCountMax: BucketDocuments.byteCountMax, CORSConfiguration.init)
+        guard let configuration else { throw .malformedXML }
+        return try await store(.cors, Array(configuration.encode().readableBytesView), request, status: .ok)
+    }
+
+    func deleteBucketCors(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        try await store(.cors, [], request, status: .noContent)
+    }
+
+    // MARK: Public access block
+
+    func getPublicAccessBlock(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let missing = { (details: [S3Error.Detail]) in
+            S3Error(
+                "NoSuchPublicAccessBlockConfiguration", .notFound, "The public access block configuration was not found",
+                details: details)
+        }
+        guard request.bucket.isEmpty else { return try await answer(.publicAccessBlock, request, missing: missing) }
+        try checkAccount(request)
+        guard let block = try await newestAccessRecords().publicAccessBlock(of: request.identity.owner) else {
+            throw missing([])
+        }
+        return HTTPResponse(status: .ok, headers: .xml, body: .bytes(block.encode()))
+    }
+
+    func putPublicAccessBlock(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let block = try await document(
+            of: request, root: "PublicAccessBlockConfiguration", byteCountMax: 64 << 10, PublicAccessBlock.init)
+        guard let block else { throw .malformedXML }
+        guard request.bucket.isEmpty else {
+            return try await store(.publicAccessBlock, Array(block.encode().readableBytesView), request, status: .ok)
+        }
+        return try await setAccountBlock(block, request, status: .created)
+    }
+
+    func deletePublicAccessBlock(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        guard request.bucket.isEmpty else { return try await store(.publicAccessBlock, [], request, status: .noContent) }
+        return try await setAccountBlock(nil, request, status: .noContent)
+    }
+
+    private func setAccountBlock(
+        _ block: PublicAccessBlock?, _ request: S3Request, status: HTTPResponseStatus
+    ) async throws(S3Error) -> HTTPResponse {
+        try checkAccount(request)
+        let owner = request.identity.owner
+        let change = AccessChange(key: PublicAccessBlock.recordKey(account: owner), value: block.map { [$0.rawValue] })
+        try await access.repeating(request.facts) { _ throws(S3Error) in
+            let records = try await newestAccessRecords()
+            // A change makes requests of all users begin anew.
+            guard records.publicAccessBlock(of: owner) != block else { return }
+            try await engine.write(ChangeAccess(expected: records.version, changes: [change]), for: request.facts)
+        }
+        return HTTPResponse(status: status, headers: [:])
+    }
+
+    func newestAccessRecords() async throws(S3Error) -> AccessRecords {
+        try await engine.awaitNewest()
+        return engine.accessRecords
+    }
+
+    private func checkAccount(_ request: S3Request) throws(S3Error) {
+        guard request.headers.first(name: "x-amz-account-id") == AccountID(of: request.identity.owner).text else {
+            throw .accessDenied()
+        }
+    }
+
+    // MARK: Documents
+
+    /// - Parameter missing: the error for a bucket without one, given its details.
+    private func answer(
+        _ kind: BucketDocumentKind, _ request: S3Request, missing: ([S3Error.Detail]) -> S3Error
+    ) async throws(S3Error) -> HTTPResponse {
+        let bytes = try await stored(kind, request)
+        guard !bytes.isEmpty else { throw missing([S3Error.Detail("BucketName", request.bucket)]) }
+        return HTTPResponse(status: .ok, headers: .xml, body: .bytes(ByteBuffer(bytes: bytes)))
+    }
+
+    /// Empty: there is none.
+    func stored(_ kind: BucketDocumentKind, _ request: S3Request) async throws(S3Error) -> [UInt8] {
+        let bucket = try request.bucketReference()
+        return try await request.answering { () async throws(EngineError) in
+            try await engine.getBucketDocuments(bucket, read: request.read)
+        }[kind]
+    }
+
+    func store(
+        _ kind: BucketDocumentKind, _ bytes: [UInt8], _ request: S3Request, status: HTTPResponseStatus
+    ) async throws(S3Error) -> HTTPResponse {
+        let change = SetBucketDocument(bucket: try request.bucketReference(), kind: kind, bytes: bytes)
+        try await engine.write(change, for: request.facts)
+        return HTTPResponse(status: status, headers: [:])
+    }
+}
+
+extension PublicAccessBlock {
+    /// The document of GetPublicAccessBlock, which is also what is stored.
+    package func encode() -> ByteBuffer {
+        var document = XMLWriter(root: "PublicAccessBlockConfiguration")
+        document.element("BlockPublicAcls", contains(.blockPublicACLs))
+        document.element("IgnorePublicAcls", contains(.ignorePublicACLs))
+        document.element("BlockPublicPolicy", contains(.blockPublicPolicy))
+        document.element("RestrictPublicBuckets", contains(.restrictPublicBuckets))
+        return document.finish(root: "PublicAccessBlockConfiguration")
+    }
+}
+
+extension S3Error {
+    fileprivate static func noSuchBucketPolicy(_ request: S3Request) -> S3Error {
+        S3Error(
+            "NoSuchBucketPolicy", .notFound, "The bucket policy does not exist",
+            details: [Detail("BucketName", request.bucket)])
+    }
+}

@@ -1,0 +1,39 @@
+import Authorization
+import HTTP1Server
+import NIOHTTP1
+import SharedOperations
+import TextFormats
+
+/// PostObject: a PutObject that a browser sends as a form.
+extension S3Service {
+    /// The bucket that a form is posted to; `nil`: the request is something else.
+    func target(ofForm request: HTTPRequest) -> S3Target? {
+        guard request.method == .POST,
+            ASCIICase.hasPrefix(request.headers.first(name: "content-type") ?? "", "multipart/form-data"),
+            let target = try? S3Target(
+                parsing: request.target, host: request.headers.first(name: "host"), domains: configuration.domains),
+            let headers = try? PresignedHeaders.merged(request.headers, with: target.query),
+            (try? S3Router.route(method: request.method, target: target, headers: headers))?.operation == .postObject
+        else { return nil }
+        return target
+    }
+
+    /// Reads the fields, and decides by them before it reads the file.
+    func postObject(
+        _ request: HTTPRequest, to target: S3Target, requestID: String
+    ) async throws(S3Error) -> HTTPResponse {
+        let body = try FormBody(of: request)
+        let fields = try await body.fields()
+        // Who signed it may have been made on another node a moment ago.
+        try await engine.awaitNewest()
+        let admitted = try AdmittedRequest(
+            fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
+        var put = admitted.request
+        put.facts.admit(try await operations.access.decide(put.facts))
+        put.body = try await S3RequestBody(
+            .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop)
+        do throws(S3Error) {
+            return HTTPResponse(toForm: fields, of: put, stored: try await perform(put))
+        } catch { throw body.failure ?? error }
+    }
+}

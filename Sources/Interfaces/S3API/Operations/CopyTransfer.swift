@@ -1,0 +1,140 @@
+import Authorization
+import Engines
+import HTTP1Server
+import MetadataState
+import NIOCore
+import NIOHTTP1
+import SharedOperations
+
+/// What CopyObject and UploadPartCopy have in common: the source, its conditions, and the way of its bytes.
+extension S3Operations {
+    /// The version that `x-amz-copy-source` names, with its bytes.
+    ///
+    /// - Throws: `NoSuchBucket`, `NoSuchKey`, `NoSuchVersion`, `AccessDenied` about the source; `InvalidRequest` for a delete marker.
+    func openSource(
+        _ source: CopySource, _ request: S3Request
+    ) async throws(S3Error) -> (ObjectInfo, Engine.BodyReader) {
+        let reading = try await self.reading(source, of: request)
+        let bucket = try reading.bucketReference()
+        let found: (info: ObjectInfo, body: Engine.BodyReader)
+        do throws(EngineError) {
+            let target = GetObject(
+                bucket: bucket, key: try ObjectKey(source.key), versionID: source.versionID, read: reading.read)
+            found = try await engine.getObjectReader(target)
+        } catch {
+            if error.code == .deleteMarker {
+                throw .invalidRequest(
+                    "The source of a copy request may not specifically refer to a delete marker by version id.")
+            }
+            throw access.hidingMissingKeys(S3Error(error, bucket: source.bucket, key: source.key), from: reading)
+        }
+        try access.check(found.info, for: reading)
+        try found.info.requireBytes()
+        return found
+    }
+
+    /// - Throws: `PreconditionFailed`, naming the header of the condition that does not hold.
+    static func checkSourceConditions(_ info: ObjectInfo, _ request: S3Request) throws(S3Error) {
+        let prefix = "x-amz-copy-source-"
+        try ReadConditions(request.headers, prefix: prefix).require(info, prefix: prefix)
+    }
+
+    /// The request that reads a copy's source, if the caller may do that there, as far as that is known without the object.
+    ///
+    /// - Throws: `AccessDenied`, `NoSuchBucket`, what the engine throws.
+    private func reading(
+        _ source: CopySource, of request: S3Request, for operation: S3Operation = .getObject
+    ) async throws(S3Error) -> ClientRequest {
+        var reading = request.facts
+        (reading.bucket, reading.key, reading.operation) = (source.bucket, source.key, operation)
+        reading.versionText = source.versionID?.text
+        reading.expectedOwner = request.headers.first(name: "x-amz-source-expected-bucket-owner")
+        reading.admit(try await access.decide(reading))
+        return reading
+    }
+
+    /// A copy takes the source's tags along: that needs the right to read them there, and to set them here.
+    func checkTagsMayBeCopied(from source: CopySource, _ info: ObjectInfo, by request: S3Request) async throws(S3Error) {
+        try access.check(info, for: try await reading(source, of: request, for: .getObjectTagging))
+        var tagging = request.facts
+        tagging.objectTags = info.attributes.tags
+        _ = try await access.decide(tagging)
+    }
+
+    /// Copies bytes of the source: in memory up to the inline size, beyond it piece by piece into the body store.
+    ///
+    /// - Parameters:
+    ///   - range: within the source.
+    ///   - hasher: of what is to be known about the bytes.
+    ///   - beforeStoring: asked once before a large body is copied, so that a request that must fail moves no gigabytes first.
+    /// - Returns: the body, and the hasher after all of it.
+    func copyBytes(
+        _ range: Range<UInt64>, from reader: Engine.BodyReader, _ hasher: ContentHasher, _ request: S3Request,
+        beforeStoring: () async throws(S3Error) -> Void
+    ) async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) {
+        if range.upperBound - range.lowerBound <= UInt64(VersionBody.inlineByteCountMax) {
+            let bytes = try await wholeContent(range, reader, request)
+            return (.inline(bytes), try await objects.hashing(bytes, with: hasher, on: request.eventLoop))
+        }
+        try await beforeStoring()
+        var hasher = hasher
+        let stored = try await objects.storing(request.facts) { writer throws(S3Error) in
+            hasher = try await transfer(range, from: reader, to: writer, hasher, request)
+        }
+        return (.stored(stored), hasher)
+    }
+
+    private func wholeContent(
+        _ range: Range<UInt64>, _ reader: Engine.BodyReader, _ request: S3Request
+    ) async throws(S3Error) -> ByteBuffer {
+        if let bytes = reader.inlineBytes {
+            let start = bytes.readerIndex + Int(range.lowerBound)
+            guard let slice = bytes.getSlice(at: start, length: range.count) else {
+                throw .internalError(because: "an object has fewer bytes than its record says")
+            }
+            return slice
+        }
+        return try await request.answering { () async throws(EngineError) in
+            var bytes = ByteBuffer()
+            while bytes.readableBytes < range.count {
+                var piece = try await reader.next(in: range, at: range.lowerBound + UInt64(bytes.readableBytes))
+                bytes.writeBuffer(&piece)
+            }
+            return bytes
+        }
+    }
+
+    /// While one piece is hashed and written, the next is read.
+    private func transfer(
+        _ range: Range<UInt64>, from reader: Engine.BodyReader, to writer: any ObjectBodyWriter, _ initial: ContentHasher,
+        _ request: S3Request
+    ) async throws(S3Error) -> ContentHasher {
+        let read = { @Sendable (offset: UInt64) async throws(S3Error) -> ByteBuffer in
+            try await request.answering { () async throws(EngineError) in try await reader.next(in: range, at: offset) }
+        }
+        var hasher = initial
+        var offset = range.lowerBound
+        var current = try await read(offset)
+        while current.readableBytes > 0 {
+            // No client waits for the copy any more.
+            if Task.isCancelled { throw S3Error(HTTPBodyError.connectionClosed) }
+            let piece = current
+            let position = offset + UInt64(piece.readableBytes)
+            async let following = read(position)
+            hasher = try await objects.hashing(piece, with: hasher, on: request.eventLoop)
+            try await request.answering { () async throws(EngineError) in try await writer.write(piece) }
+            offset = position
+            do { current = try await following } catch { throw (error as? S3Error) ?? .internalError(because: "\(error)") }
+        }
+        return hasher
+    }
+}
+
+extension HTTPResponseHeaders {
+    /// Which version was copied, where the source's bucket has ever been versioned.
+    mutating func addCopySource(_ source: ObjectInfo) {
+        if source.bucketVersioning != .unversioned {
+            add(name: "x-amz-copy-source-version-id", value: source.versionID.text)
+        }
+    }
+}

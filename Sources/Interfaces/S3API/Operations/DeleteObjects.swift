@@ -1,0 +1,172 @@
+package import Authorization
+import Engines
+package import HTTP1Server
+import MetadataState
+import NIOHTTP1
+import SharedOperations
+import TextFormats
+
+extension S3Operations {
+    /// DeleteObjects: up to 1,000 keys, each with its own outcome.
+    package func deleteObjects(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let bucket = try request.bucketReference()
+        guard Self.hasIntegrityHeader(request.headers) else {
+            throw .invalidRequest("Missing required header for this request: Content-MD5")
+        }
+        // 1,000 keys of 1,024 quotation marks, each written as an entity, are 5.9 MiB.
+        let list = try await document(of: request, root: "Delete", byteCountMax: 7 << 20, DeletionList.init)
+        guard let list else { throw .malformedXML }
+        var areAllowed = list.items.map { _ in true }
+        if let (rules, bucket) = try await access.rules(for: request.facts) {
+            // A thousand decisions take long.
+            areAllowed = try await objects.offloaded(on: request.eventLoop) { () throws(S3Error) in
+                list.items.map { item in
+                    // The DeleteObject that the item stands for, with the version and the ETag of the document.
+                    var single = request.facts
+                    (single.operation, single.key, single.versionText) = (.deleteObject, Array(item.key.utf8), item.versionID)
+                    single.ifMatch = item.etag.map { [$0] } ?? []
+                    return rules.admits(single, to: bucket.name, of: bucket.owner)
+                }
+            }
+        }
+        var targets: [DeleteObject] = []
+        var refusals: [Int: S3Error] = [:]
+        for (position, item) in list.items.enumerated() {
+            do throws(S3Error) {
+                guard areAllowed[position] else { throw .accessDenied() }
+                targets.append(try item.target(in: bucket, owner: request.facts.objectOwner, request))
+            } catch {
+                refusals[position] = error
+            }
+        }
+        let requests = targets
+        var outcomes: [Result<DeleteObjectResult, EngineError>] = []
+        if !requests.isEmpty {
+            outcomes = try await request.answering { () async throws(EngineError) in
+                try await engine.deleteObjects(requests)
+            }
+        } else {
+            try await objects.checkBucket(bucket, request.facts)
+        }
+        // Where the bucket itself is at fault, so is the whole request.
+        if case .failure(let error) = outcomes.first, error.code == .noSuchBucket || error.code == .accessDenied {
+            throw S3Error(error, for: request.facts)
+        }
+        return try await answer(list, outcomes: outcomes, refusals: refusals, request)
+    }
+
+    private func answer(
+        _ list: DeletionList, outcomes: [Result<DeleteObjectResult, EngineError>], refusals: [Int: S3Error],
+        _ request: S3Request
+    ) async throws(S3Error) -> HTTPResponse {
+        let keyByteCount = list.items.reduce(0) { $0 + $1.key.utf8.count }
+        return try await reply(
+            to: request, root: "DeleteResult", byteCountEstimate: 256 + keyByteCount + 160 * list.items.count
+        ) { document in
+            var remaining = outcomes.makeIterator()
+            for (position, item) in list.items.enumerated() {
+                if let refusal = refusals[position] {
+                    document.deletionError(item, refusal)
+                    continue
+                }
+                switch remaining.next() {
+                case .success(let result):
+                    if !list.isQuiet { document.deleted(item, result) }
+                case .failure(let error): document.deletionError(item, S3Error(error, for: request.facts))
+                case nil: document.deletionError(item, .internalError(because: "a deletion has no outcome"))
+                }
+            }
+        }
+    }
+
+    /// S3 asks for some digest of the document, so that a damaged list deletes nothing.
+    private static func hasIntegrityHeader(_ headers: HTTPHeaders) -> Bool {
+        headers.contains(name: "content-md5") || headers.contains(name: "x-amz-sdk-checksum-algorithm")
+            || headers.contains(name: "x-amz-trailer")
+            || ChecksumAlgorithm.allCases.contains { headers.contains(name: $0.headerName) }
+    }
+}
+
+/// The document of DeleteObjects.
+struct DeletionList: Sendable {
+    static let itemCountMax = 1000
+
+    struct Item: Sendable {
+        var key: String
+        var versionID: String?
+        var conditions: WriteConditions
+        /// As it is written, for conditions of policies.
+        var etag: String?
+
+        /// - Throws: the error of this key alone.
+        func target(in bucket: BucketReference, owner: Owner, _ request: S3Request) throws(S3Error) -> DeleteObject {
+            let bytes = Array(key.utf8)
+            let key: ObjectKey
+            do throws(EngineError) { key = try ObjectKey(bytes) } catch { throw S3Error(error, key: bytes) }
+            var version: ObjectVersionID?
+            if let versionID {
+                version = ObjectVersionID(text: versionID)
+                if version == nil { throw S3Error(EngineError(.noSuchVersion), for: request.facts) }
+            }
+            return DeleteObject(bucket: bucket, key: key, versionID: version, owner: owner, conditions: conditions)
+        }
+    }
+
+    var items: [Item] = []
+    /// Only failures are reported.
+    var isQuiet = false
+
+    /// - Throws: `MalformedXML` for no key, more than 1,000, or a value that is none.
+    init(_ document: XMLElement) throws(S3Error) {
+        switch document.value("Quiet")?.lowercased() {
+        case nil, "false": break
+        case "true": isQuiet = true
+        default: throw .malformedXML
+        }
+        for element in document.children where element.name == "Object" {
+            guard items.count < Self.itemCountMax, let key = element.child("Key")?.text, !key.isEmpty else {
+                throw .malformedXML
+            }
+            let versionID = element.value("VersionId").flatMap { $0.isEmpty ? nil : $0 }
+            let etag = element.value("ETag").flatMap { $0.isEmpty ? nil : $0 }
+            items.append(Item(key: key, versionID: versionID, conditions: try Self.conditions(element), etag: etag))
+        }
+        guard !items.isEmpty else { throw .malformedXML }
+    }
+
+    private static func conditions(_ element: XMLElement) throws(S3Error) -> WriteConditions {
+        var conditions = WriteConditions()
+        if let tag = element.value("ETag"), !tag.isEmpty { conditions.ifMatch = ETagMatch.list([tag], weak: false) }
+        if let text = element.value("LastModifiedTime") {
+            guard let milliseconds = HTTPDate.milliseconds(text) else { throw .malformedXML }
+            conditions.ifMatchLastModifiedMilliseconds = milliseconds
+        }
+        if let text = element.value("Size") {
+            guard let size = UInt64(text) else { throw .malformedXML }
+            conditions.ifMatchSize = size
+        }
+        return conditions
+    }
+}
+
+extension XMLWriter {
+    fileprivate mutating func deleted(_ item: DeletionList.Item, _ result: DeleteObjectResult) {
+        open("Deleted")
+        element("Key", item.key)
+        if let versionID = item.versionID { element("VersionId", versionID) }
+        if result.isDeleteMarker {
+            element("DeleteMarker", true)
+            if let marker = result.versionID { element("DeleteMarkerVersionId", marker.text) }
+        }
+        close("Deleted")
+    }
+
+    fileprivate mutating func deletionError(_ item: DeletionList.Item, _ error: S3Error) {
+        open("Error")
+        element("Key", item.key)
+        if let versionID = item.versionID { element("VersionId", versionID) }
+        element("Code", error.code)
+        element("Message", error.message)
+        close("Error")
+    }
+}

@@ -1,0 +1,112 @@
+import Authorization
+import Engines
+import HTTP1Server
+import MetadataState
+import NIOCore
+import NIOHTTP1
+import SharedOperations
+
+extension S3Operations {
+    /// GetObject: the bytes of a version, whole or a range of them.
+    func getObject(_ request: S3Request) throws(S3Error) -> S3Answer {
+        try waiting(request, for: try ObjectRead(request), getObject)
+    }
+
+    /// HeadObject: the headers that GetObject would send.
+    func headObject(_ request: S3Request) throws(S3Error) -> S3Answer {
+        try waiting(request, for: try ObjectRead(request), headObject)
+    }
+
+    /// Answers when the state is here that the request asks for.
+    private func waiting(
+        _ request: S3Request, for read: ObjectRead,
+        _ answer: @escaping @Sendable (S3Request, ObjectRead, ReadOptions) throws(S3Error) -> S3Answer
+    ) throws(S3Error) -> S3Answer {
+        if case .some = request.facts.moment, case nil = request.facts.versionText {
+            return .later { [self] () async throws(S3Error) in
+                try await perform(request.with(try await objects.lookingBack(request.facts)))
+            }
+        }
+        let mustWait = try request.answering { () throws(EngineError) in try engine.mustWait(toRead: request.read) }
+        if mustWait { return .afterWaiting { request, options throws(S3Error) in try answer(request, read, options) } }
+        return try answer(request, read, request.read)
+    }
+
+    private func getObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
+        let target = read.target(options)
+        let atHand = try request.answering { () throws(EngineError) in try engine.objectAtHand(target) }
+        if let atHand {
+            try access.check(atHand.info, for: request.facts)
+            try atHand.info.requireBytes()
+            return .now(try read.response(to: atHand.info, atHand.bytes))
+        }
+        return .later { [self] () async throws(S3Error) in
+            try await objects.retryingLookup(request.facts.reading(options)) { request throws(S3Error) in
+                let found = try await request.answering { () async throws(EngineError) in
+                    try await engine.getObjectReader(read.target(request.read))
+                }
+                try access.check(found.info, for: request)
+                try found.info.requireBytes()
+                return try await send(found, read, request)
+            }
+        }
+    }
+
+    private func headObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
+        let target = read.target(options)
+        let atHand = try request.answering { () throws(EngineError) in try engine.headAtHand(target) }
+        if let atHand {
+            try access.check(atHand, for: request.facts)
+            return .now(try read.response(to: atHand, nil))
+        }
+        return .later { [self] () async throws(S3Error) in
+            try read.response(to: try await objects.objectInfo(request.facts.reading(options)), nil)
+        }
+    }
+
+    private func send(
+        _ found: (info: ObjectInfo, body: Engine.BodyReader), _ read: ObjectRead, _ request: ClientRequest
+    ) async throws(S3Error) -> HTTPResponse {
+        if let bytes = found.body.inlineBytes { return try read.response(to: found.info, bytes) }
+        switch try read.plan(found.info) {
+        case .notModified(let headers): return HTTPResponse(status: .notModified, headers: headers)
+        case .send(let status, let headers, let range):
+            let body = try await Self.body(of: found.body, range: range, request: request)
+            return HTTPResponse(status: status, headers: headers, body: body)
+        }
+    }
+
+    /// The first piece is read before the status line is sent, so that a damaged body is a 500 wherever it can be.
+    private static func body(
+        of reader: Engine.BodyReader, range: Range<UInt64>, request: ClientRequest
+    ) async throws(S3Error) -> HTTPResponseBody {
+        let first = try await request.answering { () async throws(EngineError) in
+            try await reader.next(in: range, at: range.lowerBound, maxByteCount: HTTPResponsePiece.firstByteCountMax)
+        }
+        if UInt64(first.readableBytes) == range.upperBound - range.lowerBound { return .bytes(first) }
+        return .streamed(byteCount: range.upperBound - range.lowerBound) { writer in
+            try await send(reader, range: range, first: first, to: writer)
+        }
+    }
+
+    /// A failure breaks the transfer off: never wrong bytes, never a short object.
+    private static func send(
+        _ reader: Engine.BodyReader, range: Range<UInt64>, first: ByteBuffer, to writer: any HTTPResponseWriter
+    ) async throws {
+        var offset = range.lowerBound + UInt64(first.readableBytes)
+        var pieceByteCountMax = try await writer.write(first)
+        while offset < range.upperBound {
+            let piece = try await reader.next(in: range, at: offset, maxByteCount: pieceByteCountMax)
+            offset += UInt64(piece.readableBytes)
+            pieceByteCountMax = try await writer.write(piece)
+        }
+    }
+}
+
+extension ClientRequest {
+    fileprivate func reading(_ options: ReadOptions) -> ClientRequest {
+        var request = self
+        request.read = options
+        return request
+    }
+}

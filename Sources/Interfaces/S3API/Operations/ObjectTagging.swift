@@ -1,0 +1,44 @@
+package import Authorization
+package import HTTP1Server
+import MetadataState
+import NIOHTTP1
+import SharedOperations
+
+extension S3Operations {
+    /// GetObjectTagging: an empty set for an object without tags.
+    package func getObjectTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        let info = try await objects.objectInfo(request.facts)
+        var headers = HTTPResponseHeaders.xml
+        headers.addVersion(info.versionID, info.bucketVersioning)
+        return HTTPResponse(info.attributes.tags, headers: headers)
+    }
+
+    /// PutObjectTagging: takes the place of all tags that the version had.
+    package func putObjectTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        var change = try objects.taggingChange(request.facts)
+        change.tags = try await tagSet(of: request, .object).tags
+        return HTTPResponse(status: .ok, headers: try await setTagging(change, request))
+    }
+
+    /// DeleteObjectTagging. It succeeds where there are no tags.
+    package func deleteObjectTagging(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        HTTPResponse(status: .noContent, headers: try await setTagging(try objects.taggingChange(request.facts), request))
+    }
+
+    private func setTagging(_ change: SetObjectTagging, _ request: S3Request) async throws(S3Error) -> HTTPResponseHeaders {
+        let version = try await objects.setTagging(change, request.facts)
+        var headers = HTTPResponseHeaders()
+        headers.addVersion(version.id, version.versioning)
+        return headers
+    }
+
+    /// The document in a request's body.
+    /// - Throws: `MalformedXML`, `InvalidTag`.
+    func tagSet(of request: S3Request, _ resource: TagSet.Resource) async throws(S3Error) -> TagSet {
+        let tags = try await document(of: request, root: "Tagging", byteCountMax: TagSet.documentByteCountMax) {
+            document throws(S3Error) in try TagSet(document, of: resource)
+        }
+        guard let tags else { throw .malformedXML }
+        return tags
+    }
+}

@@ -1,0 +1,62 @@
+package import Authorization
+package import HTTP1Server
+import NIOHTTP1
+import SharedOperations
+
+/// A request that is known to come from the identity it names. Its body is still to be read and verified.
+package struct AdmittedRequest: Sendable {
+    /// As the operation gets it, but for the body.
+    package var request: S3Request
+    let plan: BodyPlan
+
+    /// Checks all of a request but its body.
+    ///
+    /// - Parameter named: is set as soon as the operation is known, for the sake of a request that is refused.
+    package init(
+        _ request: borrowing HTTPRequest, requestID: String, configuration: borrowing S3ServiceConfiguration,
+        verifier: SignatureVerifier,
+        operation named: inout RoutedOperation?
+    ) throws(S3Error) {
+        let now = configuration.clock()
+        let target = try S3Target(
+            parsing: request.target, host: configuration.domains.isEmpty ? nil : request.headers.first(name: "host"),
+            domains: configuration.domains)
+        var sent = S3HeaderPolicy.Sorted(try PresignedHeaders.merged(request.headers, with: target.query))
+        let resource = sent.rest.contains(name: "x-amz-account-id") ? target.resourceOfAccount : target
+        let routed = try S3Router.route(method: request.method, target: resource, headers: sent.rest)
+        let operation = routed.operation
+        named = routed
+
+        // `merged` has added headers of authentication only for a URL of Version 2, whose verification merges them itself.
+        let signature = try verifier.verify(
+            method: request.method, target: target, headers: request.headers, sent.authentication, nowMilliseconds: now,
+            isForAnyRegion: operation.has(.tellsRegion))
+        if operation == .notImplemented, let name = routed.missingName {
+            throw signature.identity.isAnonymous ? .accessDenied() : .notImplemented(operation: name)
+        }
+
+        try S3HeaderPolicy.check(sent.rest)
+        let isAnonymous = signature.identity.isAnonymous
+        if isAnonymous, target.query.items.contains(where: { $0.name.hasPrefix("response-") }) {
+            throw .invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
+        }
+        let consistency = try S3Consistency(sent.rest, isAnonymous: isAnonymous, reads: configuration.readConsistency)
+        var plan = try BodyPlan(
+            operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
+            limits: configuration.limits)
+        if !target.query.items.isEmpty { plan.dropChecksumOfNothing(in: target.query) }
+        self.plan = plan
+        S3HeaderPolicy.removeTransferCoding(from: &sent.rest)
+        self.request = S3Request(
+            operation: operation, method: request.method, bucket: resource.bucket, key: resource.key, query: resource.query,
+            host: sent.host, headers: sent.rest, identity: signature.identity, body: .none, requestID: requestID,
+            nowMilliseconds: now,
+            isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
+            eventLoop: request.eventLoop,
+            read: consistency.read, write: consistency.write)
+        self.request.facts.origin.tlsVersion = request.tlsVersion?.rawValue
+        self.request.facts.origin.contentHash = ContentHash(signature.payloadHash)
+        self.request.missingName = routed.missingName
+        self.request.facts.moment = try self.request.facts.checkedMoment(consistency.moment, operationName: routed.missingName)
+    }
+}

@@ -1,0 +1,384 @@
+package import Authorization
+package import Engines
+package import HTTP1Server
+package import Logging
+import MetadataState
+package import Metrics
+import NIOCore
+package import NIOHTTP1
+package import SharedOperations
+package import Telemetry
+import TextFormats
+
+/// The S3 protocol's front: parses, routes, authenticates and verifies each request, and hands it to its operation.
+///
+/// What arrives at `S3Operations` is known to come from the identity it names; what leaves is a response of the operation or an
+/// error document. It runs on the connection's event loop. An operation that need not wait answers there at once.
+package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
+    package let engine: Engine
+    package let configuration: S3ServiceConfiguration
+    package let authority: AccessAuthority<Engine>
+    let verifier: SignatureVerifier
+    private let requestIDs: S3RequestIDs
+    private let constantHeaders: HTTPResponseHeaders
+    private let metrics: S3Metrics
+    package let operations: S3Operations<Engine>
+    let hashing: S3HashingPool
+    let logger: Logger
+    package let failures: FailureLog
+
+    package var iam: IAMStore<Engine> { authority.iam }
+
+    /// - Parameter metricsFactory: what counts the requests.
+    package init(
+        engine: Engine, configuration: S3ServiceConfiguration, hashing: S3HashingPool, logger: Logger,
+        metricsFactory: any MetricsFactory = MetricsSystem.factory
+    ) {
+        self.engine = engine
+        let iam = IAMStore(
+            engine: engine, accounts: configuration.credentials,
+            sealer: SecretSealer(masterSecrets: configuration.masterSecrets), webIdentities: configuration.webIdentities)
+        authority = AccessAuthority(iam, clock: configuration.clock, logger: logger)
+        let credentials = authority.credentials
+        self.operations = S3Operations(
+            engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
+            defaultOwnership: configuration.objectOwnership, notificationTargets: configuration.notificationTargets)
+        self.configuration = configuration
+        self.verifier = SignatureVerifier(
+            region: configuration.region, credentials: credentials, limits: configuration.limits,
+            acceptsVersion2: configuration.acceptsSignatureVersion2)
+        self.hashing = hashing
+        self.requestIDs = S3RequestIDs()
+        constantHeaders = ["x-amz-id-2": configuration.hostID, "Server": "rustfs-metadata"]
+        self.metrics = S3Metrics(factory: metricsFactory)
+        self.logger = logger
+        failures = FailureLog(logger)
+    }
+
+    package func reply(to request: HTTPRequest) -> HTTPReply {
+        let call = S3Call(request: request, requestID: requestIDs.next())
+        if isIAMCall(request) {
+            return .later { [self] in
+                var (response, action, error) = await answerIAM(request, requestID: call.requestID)
+                addCommonHeaders(&response, requestID: call.requestID)
+                metrics.record(action, status: response.status, error: error, since: call.begin)
+                return response
+            }
+        }
+        if request.method == .OPTIONS {
+            return .later { [self] in
+                await response(call) { () async throws(S3Error) in try await preflight(request) }
+            }
+        }
+        guard let origin = request.headers.first(name: "origin") else { return reply(to: consume call) }
+        return .promised { [self, call] promise in
+            Task {
+                var call = call
+                call.crossOriginHeaders = await crossOriginHeaders(for: request, origin: origin)
+                promise.complete { [self, call] in reply(to: call) }
+            }
+        }
+    }
+
+    private func reply(to call: consuming S3Call) -> HTTPReply {
+        var call = consume call
+        if let target = target(ofForm: call.request) {
+            call.routed = RoutedOperation(.postObject)
+            return .later { [self, call] in
+                await response(call) { () async throws(S3Error) in
+                    try await postObject(call.request, to: target, requestID: call.requestID)
+                }
+            }
+        }
+        do throws(S3Error) {
+            let admitted = try AdmittedRequest(
+                call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
+                operation: &call.routed
+            )
+            return try reply(to: consume admitted, call)
+        } catch {
+            // The key may have been made on another node a moment ago.
+            guard !call.isNewest, error.isUnknownCredential else {
+                return .now(response(.failure(error), call))
+            }
+            return .promised { [self, call] promise in
+                engine.awaitRead(.linearizable) { result in
+                    promise.complete { [self] in
+                        var call = call
+                        call.isNewest = true
+                        do throws(EngineError) { _ = try result.get() } catch {
+                            return .now(response(.failure(S3Error(error)), call))
+                        }
+                        return reply(to: call)
+                    }
+                }
+            }
+        }
+    }
+
+    private func reply(to admitted: consuming AdmittedRequest, _ call: S3Call) throws(S3Error) -> HTTPReply {
+        let (body, eventLoop) = (call.request.body, call.request.eventLoop)
+        var right = operations.access.rightAtHand(of: admitted.request.facts)
+        // The body may take longer than the access records stay as they are.
+        if case .streamed = body, right?.access != nil { right = nil }
+        guard let decided = right,
+            let verified = try S3RequestBody(atOnce: body, plan: admitted.plan, hashing: hashing, eventLoop: eventLoop)
+        else {
+            let (waiting, plan, right) = (admitted.request, admitted.plan, right)
+            return .later(holding: waiting.heldByteCount) { [self] in
+                await response(call) { () async throws(S3Error) in
+                    var request = waiting
+                    // The body of a request that is refused is not read.
+                    let decided = if let right { right } else { try await operations.access.right(of: request.facts) }
+                    request.facts.admit(decided)
+                    request.body = try await S3RequestBody(body, plan: plan, hashing: hashing, eventLoop: eventLoop)
+                    if request.operation.row.body == .document, case .streamed = request.body {
+                        // As long as it takes, the caller's rights may go.
+                        let document = try await request.body.collect(upTo: Self.documentByteCountMax)
+                        request.body = .collected(document.bytes, document.digests)
+                        request.facts = try await operations.access.decidedAgain(request.facts)
+                    }
+                    return try await perform(request)
+                }
+            }
+        }
+        admitted.request.facts.admit(decided)
+        admitted.request.body = verified
+        let exchange = S3Exchange(consume admitted, call)
+        return reply(in: exchange) { () throws(S3Error) in try operations.answer(exchange.request) }
+    }
+
+    /// The largest is that of DeleteObjects. Each operation has its own bound besides.
+    private static var documentByteCountMax: Int { 7 << 20 }
+
+    private func reply(in exchange: S3Exchange, _ answer: () throws(S3Error) -> S3Answer) -> HTTPReply {
+        let answered: S3Answer
+        do throws(S3Error) { answered = try answer() } catch { return reply(error, in: exchange) }
+        switch answered {
+        case .now(let answer): return .now(response(.success(answer), exchange.call))
+        case .put(let put):
+            return .promised { [self] promise in
+                engine.write(put, consistency: exchange.request.facts.write) { result in
+                    promise.complete { [self] in
+                        switch result {
+                        case .success(let result): .now(response(.success(HTTPResponse(result)), exchange.call))
+                        case .failure(let error): reply(S3Error(error, for: exchange.request.facts), in: exchange)
+                        }
+                    }
+                }
+            }
+        case .afterWaiting(let answer):
+            return .promised(holding: exchange.request.heldByteCount) { [self] promise in
+                engine.awaitRead(exchange.request.read) { result in
+                    promise.complete { [self] in
+                        reply(in: exchange) { () throws(S3Error) in
+                            let read = try exchange.request.answering { () throws(EngineError) in try result.get() }
+                            return try answer(exchange.request, read)
+                        }
+                    }
+                }
+            }
+        case .later(let produce):
+            return .later(holding: exchange.request.heldByteCount) { [self] in
+                await response(exchange.call) { () async throws(S3Error) in
+                    do throws(S3Error) { return try await produce() } catch {
+                        return try await retry(exchange.request, after: error)
+                    }
+                }
+            }
+        }
+    }
+
+    private func reply(_ error: S3Error, in exchange: S3Exchange) -> HTTPReply {
+        guard error == .accessChanged else {
+            return .now(
+                response(.failure(operations.access.hidingMissingKeys(error, from: exchange.request.facts)), exchange.call))
+        }
+        return .later(holding: exchange.request.heldByteCount) { [self] in
+            await response(exchange.call) { () async throws(S3Error) in try await retry(exchange.request, after: error) }
+        }
+    }
+
+    func perform(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        do throws(S3Error) { return try await operations.perform(request) } catch {
+            return try await retry(request, after: error)
+        }
+    }
+
+    /// Decides once more who may do it, if that was decided by documents that the bucket does not have any more.
+    private func retry(_ request: S3Request, after error: S3Error) async throws(S3Error) -> HTTPResponse {
+        // Of a body that was read from the client there is nothing left.
+        guard error == .accessChanged, case .collected = request.body else {
+            throw operations.access.hidingMissingKeys(error, from: request.facts)
+        }
+        var request = request
+        request.facts.admit(try await operations.access.right(of: request.facts))
+        // What the operation decides itself, it decides by the same policies.
+        request.facts = try operations.access.renewed(request.facts)
+        return try await operations.perform(request)
+    }
+
+    private func response(
+        _ call: S3Call, _ produce: () async throws(S3Error) -> HTTPResponse
+    ) async -> HTTPResponse {
+        let answered: Result<HTTPResponse, S3Error>
+        do throws(S3Error) { answered = .success(try await produce()) } catch { answered = .failure(error) }
+        return response(answered, call)
+    }
+
+    /// The last step of every request of S3: it is counted here.
+    private func response(_ answered: consuming Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
+        var response = self.response(to: call, answered)
+        if !call.crossOriginHeaders.isEmpty { response.headers.add(contentsOf: call.crossOriginHeaders) }
+        return response
+    }
+
+    private func response(to call: S3Call, _ answered: consuming Result<HTTPResponse, S3Error>) -> HTTPResponse {
+        switch consume answered {
+        case .success(var response):
+            if case .streamed = response.body { logFailures(ofBodyOf: &response, requestID: call.requestID) }
+            addCommonHeaders(&response, requestID: call.requestID)
+            metrics.record(call.routed?.metricsName, status: response.status, error: nil, since: call.begin)
+            if let operation = call.routed?.operation, operation.has(.changesAccess) {
+                authority.audit.write(operation, call.request, requestID: call.requestID)
+            }
+            return response
+        case .failure(let error):
+            metrics.record(call.routed?.metricsName, status: error.httpStatus, error: error.code, since: call.begin)
+            authority.audit.write(error, call.request, requestID: call.requestID)
+            var response = errorResponse(error, call.request, requestID: call.requestID)
+            // Clients look for a bucket's region by a HEAD that may well be refused.
+            if call.routed?.operation == .headBucket {
+                response.headers.replaceOrAdd(name: "x-amz-bucket-region", value: configuration.region)
+            }
+            return response
+        }
+    }
+
+    // MARK: Errors
+
+    package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse {
+        let error = S3Error(reason)
+        metrics.record(nil, status: error.httpStatus, error: error.code, since: .now())
+        return errorResponse(error, method: .GET, target: "/", requestID: requestIDs.next())
+    }
+
+    private func errorResponse(_ error: S3Error, _ request: HTTPRequest, requestID: String) -> HTTPResponse {
+        var response = errorResponse(error, method: request.method, target: request.target, requestID: requestID)
+        if case .bytes(let document) = response.body, S3Control.isAddressed(target: request.target, headers: request.headers) {
+            response.body = .bytes(S3Control.errorDocument(wrapping: document))
+        }
+        return response
+    }
+
+    private func errorResponse(_ error: S3Error, method: HTTPMethod, target: String, requestID: String) -> HTTPResponse {
+        logFailure(error, requestID: requestID)
+        var headers = HTTPResponseHeaders()
+        for header in error.headers { headers.add(name: header.name, value: header.value) }
+        // A reply to HEAD has no body: the status and the request id must do.
+        var response = HTTPResponse(status: error.httpStatus, headers: headers, closesConnection: error.closesConnection)
+        if method != .HEAD {
+            response.headers.add(name: "Content-Type", value: "application/xml")
+            let resource = String(Substring(target.utf8.prefix { $0 != UInt8(ascii: "?") }))
+            response.body = .bytes(
+                S3ErrorDocument.encode(error, resource: resource, requestID: requestID, hostID: configuration.hostID))
+        }
+        addCommonHeaders(&response, requestID: requestID)
+        return response
+    }
+
+    /// If it is the server's fault.
+    func logFailure(_ error: S3Error, of interface: String = "S3", requestID: String) {
+        guard error.status.code >= 500 else { return }
+        failures.write(
+            interface, status: Int(error.status.code), code: error.code, cause: error.cause ?? error.message,
+            request: ["request-id": "\(requestID)"])
+    }
+
+    /// A body that fails after the status was sent only breaks the transfer off. The log says why, as for a 500.
+    private func logFailures(ofBodyOf response: inout HTTPResponse, requestID: String) {
+        guard case .streamed(let byteCount, let produce) = response.body else { return }
+        response.body = .streamed(byteCount: byteCount) { [self] writer in
+            do {
+                try await produce(writer)
+            } catch let error as EngineError {
+                logFailure(S3Error(error), requestID: requestID)
+                throw error
+            }
+        }
+    }
+
+    /// The HTTP server adds `Date`.
+    private func addCommonHeaders(_ response: inout HTTPResponse, requestID: String) {
+        response.headers.add(name: "x-amz-request-id", value: requestID)
+        response.headers.add(contentsOf: constantHeaders)
+        // At least the state that was read or written: a client that asks for that much elsewhere sees it there.
+        if let index = engine.appliedIndex {
+            response.headers.add(name: S3Consistency.appliedIndexHeader, byteCountMax: 20) { $0.append(index) }
+        }
+    }
+}
+
+extension S3Error {
+    package var httpStatus: HTTPResponseStatus { HTTPResponseStatus(statusCode: Int(status.code)) }
+
+    /// What the HTTP server refuses by itself, as an error of S3.
+    package init(_ violation: HTTPProtocolViolation) {
+        switch violation {
+        case .malformedRequest:
+            self.init("BadRequest", .badRequest, "An error occurred when parsing the HTTP request.", closesConnection: true)
+        case .requestLineTooLong:
+            self.init("RequestURITooLong", .uriTooLong, "The request line is too long.", closesConnection: true)
+        case .headersTooLarge, .tooManyHeaders:
+            self.init(
+                "RequestHeaderSectionTooLarge", .badRequest,
+                "Your request header section exceeds the maximum allowed request header section size.",
+                closesConnection: true)
+        case .headTimeout: self = .requestTimedOut
+        }
+    }
+}
+
+extension S3Request {
+    /// What the response takes in memory at once. A listing's size is known when it is written: of many that are asked for
+    /// together, all would be there before the first is counted.
+    fileprivate var heldByteCount: Int {
+        switch operation {
+        case .getObject: return HTTPResponsePiece.firstByteCountMax
+        case .listObjects, .listObjectsV2, .listObjectVersions, .listMultipartUploads:
+            let asked = (query.string("max-keys") ?? query.string("max-uploads")).flatMap { Int($0) }
+            return Self.listedKeyByteCount * min(max(asked ?? .max, 1), ListingParameters.keyCountMax)
+        default: return 0
+        }
+    }
+
+    /// A key has at most 1,024 bytes; its escapes and what is told of it are more.
+    private static var listedKeyByteCount: Int { 4 << 10 }
+}
+
+/// A request that has come in, and since when.
+private struct S3Call: Sendable {
+    let request: HTTPRequest
+    let requestID: String
+    let begin = NIODeadline.now()
+    /// Nil: the request names none.
+    var routed: RoutedOperation?
+    /// This node has a state of the cluster that was the newest after the request had come.
+    var isNewest = false
+    /// What a browser is told of its page's right to see the answer.
+    var crossOriginHeaders = HTTPResponseHeaders()
+}
+
+/// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.
+private final class S3Exchange: Sendable {
+    /// Whole, as a part of it could only be copied.
+    private let admitted: AdmittedRequest
+    let call: S3Call
+
+    var request: S3Request { @inline(__always) _read { yield admitted.request } }
+
+    init(_ admitted: consuming AdmittedRequest, _ call: S3Call) {
+        self.admitted = admitted
+        self.call = call
+    }
+}

@@ -1,0 +1,75 @@
+package import Authorization
+import Glibc
+package import MetadataState
+package import SharedOperations
+import Synchronization
+import TextFormats
+
+/// How an `S3Service` is set up.
+package struct S3ServiceConfiguration: Sendable {
+    /// The region that signatures must name.
+    package var region: String
+    package var credentials: S3CredentialStore
+    /// Of which the master keys are made that seal the secret keys of users; the first is the present one. None: users cannot have keys.
+    package var masterSecrets: [String] = []
+    /// Nil: no identity provider is trusted.
+    package var webIdentities: (any WebIdentityVerifier)?
+    /// Nil: no bucket can have notifications.
+    package var notificationTargets: (any NotificationTargets)?
+    /// What `HostId` and `x-amz-id-2` say: something that tells an operator which server answered.
+    package var hostID: String
+    /// Milliseconds UTC. May be called from any thread.
+    package var clock: @Sendable () -> UInt64
+    package var limits: S3Limits
+    /// Below which hosts name buckets. None: every request is path-style.
+    package var domains = S3Domains()
+    /// Signature Version 2 is accepted besides Version 4.
+    package var acceptsSignatureVersion2 = true
+    /// Of buckets that are created without another one.
+    package var objectOwnership = ObjectOwnership.bucketOwnerEnforced
+    /// What reads that name nothing else ask of the state.
+    package var readConsistency = ReadLevel.linearizable
+
+    package init(
+        region: String = "us-east-1", credentials: S3CredentialStore, hostID: String = "rustfs-metadata",
+        limits: S3Limits = S3Limits(), clock: @escaping @Sendable () -> UInt64 = S3ServiceConfiguration.systemClock
+    ) {
+        self.region = region
+        self.credentials = credentials
+        self.hostID = hostID
+        self.limits = limits
+        self.clock = clock
+    }
+
+    @Sendable
+    package static func systemClock() -> UInt64 {
+        var now = timespec()
+        // The call writes one `timespec`.
+        unsafe clock_gettime(CLOCK_REALTIME, &now)
+        return UInt64(now.tv_sec) * 1000 + UInt64(now.tv_nsec) / 1_000_000
+    }
+}
+
+/// Makes request ids: 16 hexadecimal digits, never the same twice in one process and hardly ever in two.
+package final class S3RequestIDs: Sendable {
+    private let counter: Atomic<UInt64>
+
+    package init(seed: UInt64 = UInt64.random(in: .min ... .max)) {
+        counter = Atomic(seed)
+    }
+
+    /// Consecutive counts pass through a bijection (SplitMix64's finalizer), so that ids are distinct and do not look alike.
+    package func next() -> String {
+        var value = counter.wrappingAdd(0x9e37_79b9_7f4a_7c15, ordering: .relaxed).newValue
+        value = (value ^ value >> 30) &* 0xbf58_476d_1ce4_e5b9
+        value = (value ^ value >> 27) &* 0x94d0_49bb_1331_11eb
+        value ^= value >> 31
+        return String(asciiByteCountMax: 16) { text in
+            for shift in stride(from: UInt64(56), through: 0, by: -8) {
+                let digits = Hexadecimal.uppercaseDigits(of: UInt8(truncatingIfNeeded: value >> shift))
+                text.append(digits.0)
+                text.append(digits.1)
+            }
+        }
+    }
+}

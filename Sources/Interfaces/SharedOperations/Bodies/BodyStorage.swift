@@ -1,0 +1,128 @@
+package import Authorization
+package import BodyIdentity
+package import Engines
+package import MetadataState
+package import NIOCore
+
+/// A request's content once all of it is there, verified, and (above the inline size) durable.
+struct ReceivedContent: Sendable {
+    var body: VersionBody
+    var digests: S3BodyDigests
+}
+
+/// The body of a PutObject or an UploadPart, before it is stored.
+package struct BodyToStore: Sendable {
+    let bytes: S3RequestBody
+    /// The checksum that the client asked for, which `bytes` computes and verifies.
+    let promised: ChecksumAlgorithm?
+    let eventLoop: any EventLoop
+
+    package init(_ bytes: S3RequestBody, promised: ChecksumAlgorithm? = nil, on eventLoop: any EventLoop) {
+        (self.bytes, self.promised, self.eventLoop) = (bytes, promised, eventLoop)
+    }
+}
+
+extension ObjectOperations {
+    /// Takes in the body of PutObject or UploadPart: in memory up to the inline size, beyond it straight to the body store.
+    ///
+    /// Memory stays bounded by the inline size whatever arrives. When anything fails (the client leaves, a digest is wrong, the
+    /// disk is full) the half-written body is removed and nothing is left.
+    ///
+    /// - Parameters:
+    ///   - algorithm: a checksum to compute besides what the client asked for.
+    ///   - beforeStoring: asked once before a large body is read, so that a request that must fail does not send gigabytes first.
+    /// - Returns: the content, and the request with the right that its caller has now.
+    func receiveContent(
+        _ body: BodyToStore, of request: ClientRequest, computing algorithm: ChecksumAlgorithm? = nil,
+        beforeStoring: () async throws(S3Error) -> Void
+    ) async throws(S3Error) -> (content: ReceivedContent, request: ClientRequest) {
+        // The engine would refuse it too, but only after all of the body has come.
+        if body.promised?.needsMoreChecksums == true, !engine.canStore(.moreChecksums) {
+            throw S3Error(EngineError.olderMembers, for: request)
+        }
+        var hasher = ContentHasher(md5: false, checksum: algorithm)
+        switch body.bytes {
+        case .collected(let bytes, var digests):
+            hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
+            digests.checksum = digests.checksum ?? hasher.objectChecksum
+            if bytes.readableBytes <= VersionBody.inlineByteCountMax {
+                return (ReceivedContent(body: .inline(bytes), digests: digests), request)
+            }
+            try await beforeStoring()
+            let stored = try await storing(request) { writer throws(S3Error) in
+                try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
+            }
+            return (ReceivedContent(body: .stored(stored), digests: digests), request)
+        case .streamed(let stream):
+            var pending = ByteBuffer()
+            if (stream.declaredByteCount ?? 0) <= UInt64(VersionBody.inlineByteCountMax) {
+                var hasEnded = false
+                while pending.readableBytes <= VersionBody.inlineByteCountMax {
+                    guard var piece = try await stream.next() else {
+                        hasEnded = true
+                        break
+                    }
+                    pending.writeBuffer(&piece)
+                }
+                if hasEnded {
+                    hasher = try await hashing(pending, with: hasher, on: body.eventLoop)
+                    var digests = await stream.digests
+                    digests.checksum = digests.checksum ?? hasher.objectChecksum
+                    return (ReceivedContent(body: .inline(pending), digests: digests), try await afterBody(of: request))
+                }
+            }
+            try await beforeStoring()
+            let first = pending
+            var admitted = request
+            let stored = try await storing(request) { writer throws(S3Error) in
+                var piece: ByteBuffer? = first
+                while let bytes = piece {
+                    hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
+                    if bytes.readableBytes > 0 {
+                        try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
+                    }
+                    piece = try await stream.next()
+                }
+                admitted = try await afterBody(of: request)
+            }
+            var digests = await stream.digests
+            digests.checksum = digests.checksum ?? hasher.objectChecksum
+            return (ReceivedContent(body: .stored(stored), digests: digests), admitted)
+        }
+    }
+
+    /// Decides once more, because reading from the client may have taken long, and the caller's keys or a policy may be gone.
+    private func afterBody(of request: ClientRequest) async throws(S3Error) -> ClientRequest {
+        request.isDecidedByPolicies ? try await access.decidedAgain(request) : request
+    }
+
+    /// Makes the write that names the content. If users or policies change meanwhile, it is made once more, unless the content is in the body
+    /// store: that goes with a write that is refused.
+    func naming<Value>(
+        _ content: ReceivedContent, _ request: ClientRequest, _ write: (ClientRequest) async throws(S3Error) -> Value
+    ) async throws(S3Error) -> Value {
+        guard case .inline = content.body else { return try await write(request) }
+        return try await access.repeating(request, write)
+    }
+
+    /// Writes one body; removes it again unless all of it was written and made durable.
+    package func storing(
+        _ request: ClientRequest, _ write: (any ObjectBodyWriter) async throws(S3Error) -> Void
+    ) async throws(S3Error) -> StoredBody {
+        let writer = try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter() }
+        do throws(S3Error) {
+            try await write(writer)
+            return try await request.answering { () async throws(EngineError) in try await writer.finish() }
+        } catch {
+            await writer.abort()
+            throw error
+        }
+    }
+
+    /// The bucket is there and the caller's own.
+    package func checkBucket(_ bucket: BucketReference, _ request: ClientRequest) async throws(S3Error) {
+        _ = try await request.answering { () async throws(EngineError) in
+            try await engine.getBucket(bucket, read: request.read)
+        }
+    }
+}

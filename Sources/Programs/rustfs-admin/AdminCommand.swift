@@ -1,0 +1,92 @@
+import Addresses
+import AdminDocuments
+import ArgumentParser
+import NIOHTTP1
+import TextFormats
+
+/// A subcommand: it asks, and shows what comes.
+protocol AdminCommand: AsyncParsableCommand {
+    var connection: ConnectionOptions { get }
+    func carryOut(with client: AdminClient) async throws(AdminFailure)
+}
+
+extension AdminCommand {
+    mutating func run() async throws {
+        do throws(AdminFailure) { try await carryOut(with: try connection.client()) } catch {
+            throw error.show(as: connection.output)
+        }
+    }
+
+    /// Seconds that a command may take.
+    func seconds(otherwise: Int = 60) -> Int { connection.timeout ?? otherwise }
+
+    /// Has a command carried out. - Parameter sentence: what a person is told when it is done.
+    func command(
+        _ client: AdminClient, _ method: HTTPMethod, _ path: String, body: [UInt8]? = nil, query: String = "",
+        seconds: Int, sentence: String
+    ) async throws(AdminFailure) {
+        let target = "\(path)?timeout_ms=\(seconds * 1000)" + (query.isEmpty ? "" : "&\(query)")
+        let answer = try await client.ask(method, target, body: body, seconds: seconds)
+        connection.output.show(json: answer, lines: [sentence])
+    }
+}
+
+extension AdminFailure {
+    /// - Returns: what the program ends with.
+    func show(as output: ConnectionOptions.Output) -> ExitCode {
+        if case .verdict = self { return exitCode }
+        if output == .json { Console.write(bytes: AdminJSON.encode(document)) }
+        Console.warn("rustfs-admin: \(message)")
+        return exitCode
+    }
+}
+
+/// The id of a node as an argument.
+struct NodeNumber: ExpressibleByArgument {
+    var rawValue: UInt64
+
+    init?(argument: String) {
+        guard let value = UInt64(argument), (1...UInt64(Int64.max)).contains(value) else { return nil }
+        rawValue = value
+    }
+}
+
+/// `host:port` as an argument.
+struct NodeAddress: ExpressibleByArgument {
+    var text: String
+
+    init?(argument: String) {
+        guard (try? NetworkAddress(ofPeer: argument)) != nil else { return nil }
+        text = argument
+    }
+}
+
+/// A bucket as an argument: its name, or `s3://name/prefix` as other tools take it.
+struct BucketArgument: ExpressibleByArgument {
+    let name: String
+    private let ownPrefix: String
+
+    init(argument: String) {
+        let path = argument.utf8.dropFirst(argument.lowercased().hasPrefix("s3://") ? 5 : 0)
+        let name = path.prefix { $0 != UInt8(ascii: "/") }
+        self.name = String(decoding: name, as: UTF8.self)
+        ownPrefix = String(decoding: path.dropFirst(name.count + 1), as: UTF8.self)
+    }
+
+    /// - Parameter option: the value of `--prefix`.
+    func prefix(or option: String) throws(AdminFailure) -> String {
+        guard ownPrefix.isEmpty || option.isEmpty else {
+            throw .usage("Specify the prefix in --bucket or in --prefix, not in both.")
+        }
+        return ownPrefix + option
+    }
+}
+
+extension String {
+    /// Quoted, for a command that the operator may paste into a shell.
+    var shellWord: String {
+        let quoted = { (escapes: [Unicode.Scalar: String]) in unicodeScalars.map { escapes[$0] ?? String($0) }.joined() }
+        guard printable != self else { return "'\(quoted(["'": #"'\''"#]))'" }
+        return "$'\(quoted(["'": #"\'"#, "\\": #"\\"#]).printable)'"
+    }
+}

@@ -1,0 +1,200 @@
+import Addresses
+import AdminDocuments
+import ArgumentParser
+import Foundation
+import Migration
+
+struct Migrate: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Copy buckets and users from MinIO or another S3 server.",
+        discussion: """
+            Credentials come from the environment: RUSTFS_FROM_ACCESS_KEY and RUSTFS_FROM_SECRET_KEY for the source, \
+            RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY for this service. Append _FILE to a name to read the value from a file.
+
+            The source is never modified. You can stop the command at any time; the next run copies what is missing. The exit \
+            code is 1 if something was not copied, and 3 if everything was copied but a policy grants fewer rights than in \
+            MinIO. docs/operations/migrate.md describes the steps.
+            """)
+
+    /// Not 1, because running the command again does not change it.
+    private static let rightsLost = ExitCode(3)
+
+    @Option(help: ArgumentHelp("S3 endpoint of the source.", valueName: "url"))
+    var from: String
+
+    @Option(help: ArgumentHelp("S3 endpoint of this service.", valueName: "url"))
+    var to = "http://127.0.0.1:9000"
+
+    @Option(help: ArgumentHelp("Copy only this bucket. May be repeated. (default: all)", valueName: "name"))
+    var bucket: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Also copy the keys in this file, which the source does not list. Write one bucket/key per line.", valueName: "file"
+        ))
+    var unlisted: String?
+
+    @Flag(help: "Create the buckets with their settings, but copy no objects.")
+    var noObjects = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Copy users, keys, groups and policies from the iam-assets folder of `mc admin cluster iam export`.",
+            valueName: "folder"))
+    var minioIam: String?
+
+    @Option(help: ArgumentHelp("Copy users, groups and policies from this IAM API endpoint.", valueName: "url"))
+    var fromIam: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "How the source interprets bucket policies: minio (they are translated) or aws (they are copied). (default: detected)",
+            valueName: "dialect"))
+    var fromPolicies: String?
+
+    @Flag(help: "If an object differs, overwrite it with the source's newest version.")
+    var overwrite = false
+
+    @Flag(help: "Compare existing objects by content, metadata and tags instead of by ETag.")
+    var verify = false
+
+    @Option(help: ArgumentHelp("Number of keys to copy in parallel, 1 to 64.", valueName: "count"))
+    var parallel = BucketCopy.Options().parallelCount
+
+    @Option(help: ArgumentHelp("Region of the source.", valueName: "name"))
+    var fromRegion = "us-east-1"
+
+    @Option(help: ArgumentHelp("Region of this service.", valueName: "name"))
+    var region = "us-east-1"
+
+    @Option(help: ArgumentHelp("CA certificates for the source (PEM). (default: the system's)", valueName: "file"))
+    var fromCaCert: String?
+
+    @Option(help: ArgumentHelp("CA certificates for this service (PEM). (default: the system's)", valueName: "file"))
+    var caCert: String?
+
+    @Option(help: ArgumentHelp("Output format: table or json.", valueName: "format"))
+    var output = ConnectionOptions.Output.table
+
+    func validate() throws {
+        guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be between 1 and 64.") }
+        guard minioIam == nil || fromIam == nil else { throw ValidationError("Specify --minio-iam or --from-iam, not both.") }
+        if let fromPolicies, PolicyDialect(rawValue: fromPolicies) == nil {
+            throw ValidationError("--from-policies must be minio or aws.")
+        }
+    }
+
+    func run() async throws {
+        let log = MigrationLog { line in
+            Console.redraw("")
+            Console.warn(Self.printable(line))
+        }
+        let progress = Task { await Self.showProgress(log) }
+        let outcome = await Task { try await copy(log) }.result
+        progress.cancel()
+        await progress.value
+        if case .failure(let error) = outcome { throw Self.failure(error).show(as: output) }
+        let report = log.report
+        switch output {
+        case .json: Console.write(bytes: AdminJSON.encode(report))
+        case .table:
+            Console.write(Self.summary(report))
+            if report.unchecked > 0 {
+                Console.write(
+                    "The source has no checksum for \(report.unchecked) of them. Run again with --verify to compare them.")
+            }
+        }
+        if report.failed > 0 { throw ExitCode.refused }
+        if !report.lostRights.isEmpty { throw Self.rightsLost }
+    }
+
+    private func copy(_ log: MigrationLog) async throws {
+        let source = try await Self.client("--from", from, keys: "RUSTFS_FROM", region: fromRegion, authority: fromCaCert)
+        let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+        let unlistedKeys: UnlistedKeys?
+        do { unlistedKeys = try unlisted.map { try UnlistedKeys(file: $0) } } catch {
+            throw AdminFailure.unreadableFile("\(error)")
+        }
+        // First, because policies of buckets name them.
+        if let minioIam {
+            let identities: Identities
+            do { identities = try Identities(minIOExport: minioIam, log: log) } catch {
+                throw AdminFailure.unreadableFile("\(error)")
+            }
+            try await identities.copy(to: target, log: log)
+        } else if let fromIam {
+            // IAM has no regions, and is signed for this one.
+            let iam = try await Self.client(
+                "--from-iam", fromIam, keys: "RUSTFS_FROM", region: "us-east-1", authority: fromCaCert)
+            try await Identities(at: iam, log: log).copy(to: target, log: log)
+        }
+        var options = BucketCopy.Options()
+        options.unlisted = unlistedKeys
+        (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
+        (options.overwrites, options.comparesBytes) = (overwrite, verify)
+        options.policyDialect = fromPolicies.flatMap { PolicyDialect(rawValue: $0) } ?? (minioIam == nil ? nil : .minio)
+        try await BucketCopy(from: source, to: target, options: options, log: log).run(buckets: bucket)
+    }
+
+    private static func client(
+        _ option: String, _ text: String, keys: String, region: String, authority: String?
+    ) async throws(AdminFailure) -> S3Client {
+        let url: ServiceURL
+        do { url = try ServiceURL(s3Endpoint: text) } catch {
+            throw .usage("\(option) is not a valid endpoint; use http://host:port or https://host:port.")
+        }
+        let (accessKey, secretKey) = (try variable("\(keys)_ACCESS_KEY"), try variable("\(keys)_SECRET_KEY"))
+        do {
+            return try await S3Client(url, region: region, accessKey: accessKey, secretKey: secretKey, authorityFile: authority)
+        } catch {
+            throw .unreadableFile("\(error)")
+        }
+    }
+
+    private static func variable(_ name: String) throws(AdminFailure) -> String {
+        let environment = ProcessInfo.processInfo.environment
+        if let file = environment["\(name)_FILE"] {
+            return try LocalFile.text(file).trimmingCharacters(in: .whitespacesAndNewlines)
+        }
+        guard let value = environment[name], !value.isEmpty else {
+            throw .usage("Set \(name) or \(name)_FILE in the environment.")
+        }
+        return value
+    }
+
+    private static func failure(_ error: any Error) -> AdminFailure {
+        guard let error = error as? MigrationError, error.kind != .unusable else {
+            return error as? AdminFailure ?? .badAnswer("\(error)")
+        }
+        let document = AdminErrorDocument(
+            code: error.isTransient ? "Unavailable" : "Refused", message: printable(error.description))
+        return .answered(status: error.isTransient ? 503 : Int(error.status), document)
+    }
+
+    /// Keys and messages of the source must not steer the terminal.
+    private static func printable(_ text: String) -> String {
+        text.unicodeScalars.map { $0.properties.generalCategory == .control ? $0.escaped(asASCII: true) : String($0) }.joined()
+    }
+
+    private static func summary(_ report: MigrationReport) -> String {
+        let counts = [
+            ("buckets", report.buckets), ("users", report.users), ("copied", report.copied), ("already here", report.present),
+            ("settled", report.settled), ("lost rights", report.lostRights.count),
+        ]
+        return counts.filter { $1 > 0 }.map { "\($0) \($1), " }.joined() + "not taken \(report.failed)"
+            + (report.bytes > 0 ? ", \(Amount.bytes(report.bytes))" : "")
+    }
+
+    /// Until it is cancelled. Without a terminal it is a line for a log now and then.
+    private static func showProgress(_ log: MigrationLog) async {
+        let seconds: UInt64 = Console.showsProgress ? 1 : 30
+        var before: UInt64 = 0
+        while (try? await Task.sleep(for: .seconds(seconds))) != nil {
+            let report = log.report
+            let line = summary(report) + (report.bytes > 0 ? ", \(Amount.bytes((report.bytes - before) / seconds))/s" : "")
+            before = report.bytes
+            if Console.showsProgress { Console.redraw(line) } else { Console.warn(line) }
+        }
+        Console.redraw("")
+    }
+}

@@ -1,0 +1,55 @@
+import AdminDocuments
+import ArgumentParser
+import NIOHTTP1
+
+struct RestoreSnapshot: AdminCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore", abstract: "Replace the state of the running cluster with a snapshot file.",
+        discussion:
+            "The file must be on the machine of the first --endpoint. Everything written after the snapshot is lost, including users and keys. The members and their addresses do not change."
+    )
+
+    @OptionGroup var connection: ConnectionOptions
+
+    @Option(help: ArgumentHelp("Absolute path of the file.", valueName: "file.snap"))
+    var path: String
+
+    @Flag(help: "Do not ask for confirmation.")
+    var yes = false
+
+    func carryOut(with client: AdminClient) async throws(AdminFailure) {
+        try Console.confirm(
+            "Replace all buckets, objects, users and keys of the cluster with those in \(path)? Everything written since the snapshot will be lost, and keys deleted since then will work again.",
+            isGiven: yes)
+        let node = client.firstNode
+        let request = RestoreRequest(path: path)
+        _ = try await node.ask(.POST, "/metadata/restores", body: AdminJSON.encode(request), seconds: 60)
+        let (restore, bytes) = try await follow("restoring the snapshot", at: "/metadata/restores") {
+            (target) throws(AdminFailure) in
+            let bytes: [UInt8]
+            do throws(AdminFailure) { bytes = try await node.ask(.GET, target, seconds: 60) } catch {
+                throw .unknown("The node no longer reports its progress: \(error.message)")
+            }
+            let restore = try AdminClient.decode(RestoreDocument.self, bytes)
+            guard restore.path == path else {
+                throw .unknown("The node is now restoring another snapshot (\(restore.path)). Check its log for \(path).")
+            }
+            let progress = "\(restore.phase ?? "") \(Progress.line(restore.bytesDone, of: restore.bytesTotal))"
+            return ((restore, bytes), restore.state == .running ? progress : nil)
+        }
+        try show(restore, bytes)
+    }
+
+    private func show(_ restore: RestoreDocument, _ bytes: [UInt8]) throws(AdminFailure) {
+        if let error = restore.error {
+            throw .answered(
+                status: 409,
+                AdminErrorDocument(
+                    code: restore.errorCode ?? "Failed", message: "The snapshot was not restored: \(error)"))
+        }
+        guard connection.output == .table else { return Console.write(bytes: bytes) }
+        Console.write(
+            "The cluster was restored from \(path) (snapshot \(Amount.orUnknown(restore.id))) at log entry "
+                + "\(Amount.orUnknown(restore.entry)).")
+    }
+}

@@ -1,0 +1,9 @@
+import ArgumentParser
+
+struct SnapshotCommands: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "snapshot",
+        abstract: "Create, inspect and restore snapshot files.",
+        discussion: "`rustfs-metadata restore` creates a data directory from a snapshot file, without a running cluster.",
+        subcommands: [CreateSnapshot.self, InspectSnapshot.self, RestoreSnapshot.self])
+}

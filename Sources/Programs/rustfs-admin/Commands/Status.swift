@@ -1,0 +1,50 @@
+import AdminDocuments
+import ArgumentParser
+
+struct Status: AdminCommand {
+    static let configuration = CommandConfiguration(abstract: "Show the cluster as a node sees it.")
+
+    @OptionGroup var connection: ConnectionOptions
+
+    func carryOut(with client: AdminClient) async throws(AdminFailure) {
+        let (bytes, status) = try await client.status(seconds: seconds())
+        connection.output.show(json: bytes, lines: Self.lines(status))
+    }
+
+    static func lines(_ status: ClusterStatusDocument) -> [String] {
+        var lines = [
+            "Cluster \(Amount.orUnknown(status.clusterId)): leader \(status.leaderId.map { "node \($0)" } ?? "none"), term \(status.term), version \(status.version)",
+            "Node \(status.nodeId) answers: \(status.state)\(status.reason.map { " (\($0))" } ?? ""), applied \(status.appliedIndex) of \(status.commitIndex) committed",
+        ]
+        if let version = status.programVersion { lines[1] += ", runs \(version)" }
+        if let operation = status.operation {
+            let exchanged = operation.newNode.map { " by node \($0)" } ?? ""
+            lines.append(
+                "Under way: \(operation.kind) node \(operation.node)\(exchanged), \(operation.step) for \(operation.stepMs) ms")
+        }
+        lines.append("")
+        var table = TextTable([
+            ("ID", .right), ("ADDRESS", .left), ("ROLE", .left), ("STATUS", .left), ("APPLIED", .right), ("LAG", .right),
+            ("LAG MS", .right), ("BODIES MISSING", .right),
+        ])
+        for node in status.nodes {
+            let missing = node.bodiesMissing.map { "\($0) (\(Amount.bytes(node.bodiesMissingBytes ?? 0)))" }
+            table.add([
+                "\(node.id)", node.address, node.role, node.status, Amount.orUnknown(node.appliedIndex),
+                Amount.orUnknown(node.lagEntries), Amount.orUnknown(node.lagMs), Amount.orUnknown(missing),
+            ])
+        }
+        lines += table.lines
+        let problems = status.nodes.flatMap { node in
+            (node.problems ?? []).map { "Node \(node.id), \($0.code): \($0.message)" }
+                + (node.connectionError.map { ["Node \(node.id), no connection to \($0)"] } ?? [])
+        }
+        if !problems.isEmpty { lines += [""] + problems }
+        let bodies = status.bodies
+        lines += [
+            "",
+            "Large objects of node \(status.nodeId): \(bodies.missing) missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned, \(bodies.repaired) repaired (\(Amount.bytes(bodies.repairedBytes))), \(bodies.damagedBlocks) blocks damaged, \(bodies.repairedBlocks) of them repaired",
+        ]
+        return lines
+    }
+}

@@ -1,0 +1,77 @@
+import AdminAPI
+import AdminDocuments
+import Authorization
+import Engines
+import Foundation
+import IAM
+import MetadataState
+import NIOHTTP1
+import ServerSettings
+
+/// Has actions of IAM performed, as administrators ask for them.
+struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
+    let store: IAMStore<Engine>
+    /// Of the accounts of the configuration, the root one first.
+    let owners: [Owner]
+    /// Milliseconds UTC.
+    let clock: @Sendable () -> UInt64
+
+    func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue {
+        if request.action == "ResetSealingKey" {
+            do throws(IAMError) { try await store.resetSealingKey() } catch { throw AdminError(error) }
+            return .fields([:])
+        }
+        let call = IAMCall(
+            request.action, request.parameters.map { (name: $0.key, value: $0.value) },
+            // No key of the configuration has this name; nothing looks at it but whether it is there.
+            identity: S3Identity(accessKey: "(administrator)", owner: try owner(request.account)),
+            nowMilliseconds: clock())
+        do throws(IAMError) { return AccessValue(try await store.perform(call)) } catch { throw AdminError(error) }
+    }
+
+    private func owner(_ account: String?) throws(AdminError) -> Owner {
+        guard let account else { return owners[0] }
+        let found = Set(owners.filter { [$0.canonicalID, $0.displayName, AccountID(of: $0).text].contains(account) })
+        guard let owner = found.first, found.count == 1 else {
+            throw AdminError(
+                .notFound, "NoSuchAccount",
+                found.isEmpty
+                    ? "The configuration has no account '\(account.prefix(128))'."
+                    : "Several accounts are named '\(account.prefix(128))': specify a canonical id.")
+        }
+        return owner
+    }
+}
+
+extension ServerConfiguration.S3 {
+    /// Whose all buckets and users are.
+    var owners: [Owner] {
+        ([root] + users).map { Owner(canonicalID: $0.canonicalID, displayName: $0.displayName) }
+    }
+}
+
+extension AdminError {
+    fileprivate init(_ error: IAMError) {
+        // Where the S3 front asks its clients to repeat a request, the change may have been made.
+        let isUnknown = ["InternalError", "SlowDown"].contains(error.code)
+        self.init(
+            isUnknown ? .gatewayTimeout : HTTPResponseStatus(statusCode: error.status),
+            isUnknown ? AdminErrorDocument.unknownOutcome : error.code, error.message)
+        cause = error.cause
+    }
+}
+
+extension AccessValue {
+    init(_ value: IAMValue) {
+        self =
+            switch value {
+            case .text(let text): .text(text)
+            case .number(let number): .number(number)
+            case .flag(let flag): .flag(flag)
+            case .time(let seconds): .text(Date(timeIntervalSince1970: Double(seconds)).ISO8601Format())
+            case .list(let items): .list(items.map(AccessValue.init))
+            case .fields(let fields), .map(let fields):
+                .fields(Dictionary(fields.map { ($0.name, AccessValue($0.value)) }, uniquingKeysWith: { first, _ in first }))
+            }
+    }
+}

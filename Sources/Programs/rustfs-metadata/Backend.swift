@@ -1,0 +1,106 @@
+import AdminAPI
+import AdminDocuments
+import Authorization
+import Backup
+import Engines
+import KeyValueStore
+import Logging
+import MetadataState
+import NIOCore
+import NIOPosix
+import Notifications
+import Replication
+import S3API
+import ServerSettings
+import SharedOperations
+import Telemetry
+
+/// An engine as the server runs it.
+protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
+    /// Whether a load balancer should send requests here.
+    func readiness() async -> AdminService.Readiness
+    /// Nil while it takes writes, or only waits for others.
+    func fault() async -> EngineStop?
+    /// What the administration interface asks; nil where there is no cluster.
+    var administration: (any ClusterAdministration)? { get }
+    /// Restores snapshots; nil where there is no cluster.
+    var restoring: SnapshotRestorer? { get }
+    /// Whether this node does what one node does for all.
+    var isInCharge: Bool { get }
+    /// Figures of the key-value store, for metrics.
+    var storeFigures: [KeyValueStoreStatistic] { get }
+    /// Finishes the writes that wait, and closes the stores.
+    func close() async
+}
+
+/// What stands behind the S3 endpoint: the engine and the service over it.
+struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
+    let s3Handler: S3Service<Front>
+    let engine: Engine
+    let exporter: BackupExporter
+
+    private let hashingThreads: NIOThreadPool
+
+    /// - Parameters:
+    ///   - front: the engine as clients see it: itself, or with a source that it reads through.
+    ///   - masterSecrets: see `MasterSecrets`.
+    init(
+        _ engine: Engine, front: Front, _ configuration: ServerConfiguration, masterSecrets: [String],
+        metrics: PrometheusMetricsFactory,
+        logger: Logger
+    ) {
+        self.engine = engine
+        exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
+        hashingThreads = NIOThreadPool(numberOfThreads: System.coreCount)
+        hashingThreads.start()
+        let accounts = [configuration.s3.root] + configuration.s3.users
+        let credentials = accounts.map { account in
+            S3Credential(
+                accessKey: account.accessKey, secretKey: account.secretKey,
+                owner: Owner(canonicalID: account.canonicalID, displayName: account.displayName))
+        }
+        var service = S3ServiceConfiguration(region: configuration.s3.region, credentials: S3CredentialStore(credentials))
+        service.clock = { engine.time.now }
+        service.domains = S3Domains(configuration.s3.domains)
+        service.acceptsSignatureVersion2 = configuration.s3.acceptsSignatureVersion2
+        service.objectOwnership = ObjectOwnership(configuration.s3.objectOwnership)
+        service.masterSecrets = masterSecrets
+        service.webIdentities = WebIdentities(configuration.openID, logger: logger)
+        service.notificationTargets = EventTargets(configuration)
+        if let replication = configuration.metadata.replication { service.readConsistency = ReadLevel(replication) }
+        s3Handler = S3Service(
+            engine: front, configuration: service,
+            hashing: S3HashingPool(threads: hashingThreads), logger: logger)
+        metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
+    }
+
+    func close() async {
+        await exporter.close()
+        await engine.close()
+        try? await hashingThreads.shutdownGracefully()
+    }
+}
+
+extension ReadLevel {
+    /// Of reads that name none.
+    fileprivate init(_ replication: ServerConfiguration.Replication) {
+        self =
+            switch replication.readConsistency {
+            case .linearizable: .linearizable
+            case .boundedStaleness:
+                .boundedStaleness(maxStalenessMilliseconds: UInt64(replication.stalenessMillisecondsMax))
+            case .eventual: .eventual
+            }
+    }
+}
+
+extension ObjectOwnership {
+    init(_ configured: ServerConfiguration.S3.ObjectOwnership) {
+        self =
+            switch configured {
+            case .bucketOwnerEnforced: .bucketOwnerEnforced
+            case .bucketOwnerPreferred: .bucketOwnerPreferred
+            case .objectWriter: .objectWriter
+            }
+    }
+}

@@ -1,0 +1,23 @@
+import GRPCServer
+import HTTP1Server
+import Telemetry
+
+extension PrometheusMetricsFactory {
+    /// Exports the gRPC server's own counters.
+    func registerGRPCServer(statistics: @escaping @Sendable () -> GRPCServerStatistics) {
+        registerCollector {
+            let now = statistics()
+            var samples: [MetricSample] = [
+                .gauge("grpc_connections_open", "Open connections.", now.connectionsOpen),
+                .gauge("grpc_held_bytes", "Bytes buffered in memory for clients.", now.heldByteCount),
+            ]
+            for code in GRPCStatusCode.allCases {
+                samples.append(
+                    .counter(
+                        "grpc_calls", "Completed calls by status name.", now.callsByStatus[Int(code.rawValue)],
+                        labels: [("status", "\(code)")]))
+            }
+            return samples
+        }
+    }
+}

@@ -1,0 +1,36 @@
+import HTTP1Server
+import Telemetry
+
+extension PrometheusMetricsFactory {
+    /// Exports an HTTP server's own counters, labelled with its name.
+    func registerHTTPServer(_ name: String, statistics: @escaping @Sendable () -> HTTPServerStatistics) {
+        registerCollector {
+            let now = statistics()
+            let server = [("server", name)]
+            func counter(_ metric: String, _ help: String, _ value: UInt64, _ labels: [(String, String)] = []) -> MetricSample {
+                .counter("http_\(metric)", help, value, labels: server + labels)
+            }
+            var samples: [MetricSample] = [
+                .gauge("http_connections_open", "Open connections.", now.connectionsOpen, labels: server),
+                .gauge(
+                    "http_held_bytes", "Bytes buffered in memory for clients: unread responses and request bodies.",
+                    now.heldByteCount, labels: server),
+                counter("connections", "Connections accepted.", now.connectionsAccepted),
+                counter("connections_refused", "Connections refused because too many were open.", now.connectionsRefused),
+                counter(
+                    "connections_evicted", "Idle connections closed to make room for new ones at the connection limit.",
+                    now.connectionsEvicted),
+                counter("timeouts", "Connections closed because the client was too slow.", now.timeouts),
+                counter(
+                    "violations", "Requests rejected because they were not valid HTTP or exceeded a limit.", now.violations),
+                counter("received_bytes", "Bytes received.", now.bytesReceived),
+                counter("sent_bytes", "Bytes sent.", now.bytesSent),
+            ]
+            for (digit, count) in now.responsesByClass.enumerated().dropFirst() {
+                samples.append(
+                    counter("responses", "Responses by status class.", count, [("class", "\(digit)xx")]))
+            }
+            return samples
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import Engines
+import KeyValueStore
+import MetadataState
+import Telemetry
+
+extension PrometheusMetricsFactory {
+    /// Buckets whose figures are exported; the page must stay short however many there are.
+    private static var bucketCountMax: Int { 1000 }
+
+    /// Exports the engine's state and the counters of the buckets of these owners (canonical ids).
+    func registerEngine(_ engine: some ServedEngine, owners: [String]) {
+        for (name, help) in Self.engineHelp { describe(name, help) }
+        registerCollector {
+            engine.storeFigures.map { figure in
+                .gauge("store_\(figure.name)", "A statistic of the key-value store.", figure.value)
+            }
+        }
+        registerCollector {
+            [
+                .gauge("bodies_held", "Orphaned bodies that are kept until an operator decides.", engine.bodies.heldCount)
+            ]
+        }
+        registerCollector {
+            var samples: [MetricSample] = []
+            for owner in owners {
+                let request = ListBuckets(owner: owner, maxBuckets: Self.bucketCountMax)
+                guard let page = try? await engine.listBuckets(request, read: .eventual) else { continue }
+                for bucket in page.buckets where samples.count < 3 * Self.bucketCountMax {
+                    let reference = BucketReference(name: bucket.name, requiredOwner: nil)
+                    // A bucket may be gone by now.
+                    guard let usage = try? await engine.bucketUsage(reference, read: .eventual) else { continue }
+                    samples += Self.samples(of: usage, bucket: bucket.name)
+                }
+            }
+            return samples
+        }
+    }
+
+    /// What the engine itself records, by swift-metrics, which knows no help texts.
+    private static let engineHelp = [
+        ("rustfs_metadata_write_latency_seconds", "Time from a write's arrival at the engine to its outcome."),
+        ("rustfs_metadata_commit_duration_seconds", "Time to commit one batch of writes to the store, including the sync."),
+        ("rustfs_metadata_commit_batch_size", "Writes in the last commit."),
+        ("rustfs_metadata_write_queue_depth", "Writes waiting for the next commit."),
+        ("rustfs_metadata_applied_index", "Index of the last operation visible to reads."),
+        ("rustfs_metadata_s3_requests_total", "Requests by operation, HTTP status and, where there is one, error code."),
+        (
+            "rustfs_metadata_s3_request_duration_seconds",
+            "Time from receiving a request's headers to the start of its response, excluding streaming of the response body."
+        ),
+        ("rustfs_metadata_writes_total", "Writes by outcome: applied, declined (for example by a precondition) or failed."),
+    ]
+
+    private static func samples(of usage: BucketTotals, bucket: String) -> [MetricSample] {
+        let labels = [("bucket", bucket)]
+        return [
+            .gauge("bucket_objects", "Keys whose newest version is not a delete marker.", usage.objectCount, labels: labels),
+            .gauge("bucket_versions", "All versions, delete markers included.", usage.versionCount, labels: labels),
+            .gauge("bucket_bytes", "Total size of all versions in bytes.", usage.byteCount, labels: labels),
+        ]
+    }
+}

@@ -1,0 +1,81 @@
+import Authorization
+import Engines
+import FileAccess
+import IAM
+import Logging
+import Replication
+import RustFSMetadata
+import ServerSettings
+import Telemetry
+import TextFormats
+
+/// What the master key is made of that seals the secret keys of users. All nodes of a cluster need the same.
+enum MasterSecrets {
+    /// In the data directory of a node that was alone at its first start.
+    private static let fileName = "master.key"
+
+    /// The present one, then earlier ones. Empty: the nodes of this cluster have no secret in common.
+    static func load(_ configuration: ServerConfiguration) throws -> [String] {
+        let replication = configuration.metadata.engineType == .replicated ? configuration.metadata.replication : nil
+        // Whichever was used before opens what it has sealed.
+        let secrets = configuration.encryption.secrets + (replication?.security.secrets ?? [])
+        let directory = AbsolutePath.of(configuration.dataDirectory)
+        let path = "\(directory)/\(fileName)"
+        let fileSystem = POSIXFileSystem()
+        // A node that was alone may have a secret in common with others by now.
+        if try fileSystem.exists(path) { return secrets + (try SecretFile(path).secrets) }
+        let isAlone = replication.map { $0.nodes.count == 1 && !$0.joins } ?? true
+        guard secrets.isEmpty, isAlone else { return secrets }
+        let bytes = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
+        let secret = String(decoding: Hexadecimal.encode(bytes), as: UTF8.self)
+        try fileSystem.replaceFile(path, in: directory, with: Array("\(secret)\n".utf8))
+        return [secret]
+    }
+
+    /// Has the present one open the secret keys of users. Returns when it does, when none of this node's does, or cancelled.
+    static func takeOver(_ store: IAMStore<some ObjectEngine>, _ logger: Logger) async {
+        while !Task.isCancelled {
+            do throws(IAMError) {
+                if try await store.renewSealingKey() {
+                    logger.notice("The secret keys of users can now be decrypted with the current master key")
+                }
+                return
+            } catch {
+                // `watch` logs it.
+                if error == .masterKeyMissing { return }
+            }
+            // A cluster that starts has no leader yet.
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// Makes a missing master key known to the log, the metrics and the cluster, until it is cancelled. A restore or another node can
+    /// change the key of the state at any time.
+    static func watch(
+        _ store: IAMStore<some ObjectEngine>, of engine: some ServedEngine, _ metrics: PrometheusMetricsFactory,
+        _ logger: Logger
+    ) async {
+        metrics.registerCollector {
+            [
+                .gauge(
+                    "master_key_missing",
+                    "1 while this node rejects all users because it lacks the master key for their secret keys.",
+                    store.isMasterKeyMissing ? 1 : 0)
+            ]
+        }
+        var wasMissing = false
+        while !Task.isCancelled {
+            if store.isMasterKeyMissing != wasMissing {
+                wasMissing.toggle()
+                (engine as? ReplicatedEngine)?.node.report(isMasterKeyMissing: wasMissing)
+                if wasMissing {
+                    logger.error(
+                        "Requests from users are rejected", metadata: ["reason": "\(IAMError.masterKeyMissing.message)"])
+                } else {
+                    logger.notice("The master key is no longer missing")
+                }
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import AdminAPI
+import AdminDocuments
+import Notifications
+import S3API
+import Telemetry
+
+extension EventListeners {
+    /// Lets clients listen for events, and exports how many do.
+    func open(_ configuration: S3ServiceConfiguration, metrics: PrometheusMetricsFactory) {
+        open(
+            Setup(clock: configuration.clock) { [region = configuration.region] change, name, bucket in
+                EventMessage(toListener: change, name: name, bucket: bucket, region: region).bytes
+            })
+        metrics.registerCollector { [self] in
+            [
+                .gauge("event_listeners", "Clients currently listening for events, such as mc watch.", count)
+            ]
+        }
+    }
+}
+
+extension ServedEngine {
+    /// Whether a majority of the voters is healthy without this node. A single node never is dispensable.
+    func isDispensable() async -> Bool {
+        guard let status = await administration?.clusterStatus() else { return false }
+        let voters = status.nodes.filter(\.isVoter)
+        return voters.count { $0.id != status.nodeId && $0.status == "healthy" } > voters.count / 2
+    }
+}

@@ -1,0 +1,208 @@
+import AdminAPI
+import AdminDocuments
+import Authorization
+import Engines
+import IAM
+import Logging
+import MetadataState
+import NIOHTTP1
+import S3API
+import ServerSettings
+
+/// What `Provisioner` has begun to create: names in the replicated state, which no API writes. Whoever could write one would
+/// have the next start give back rights that were taken away.
+protocol ProvisioningNotes: Sendable {
+    /// All of them, of the newest state.
+    func notes() async throws(IAMError) -> Set<String>
+    func setNote(_ name: String, _ isThere: Bool) async throws(IAMError)
+    /// What is stored for the policy of a bucket. All whom it names must exist.
+    func policyToStore(_ text: String, on bucket: String) async throws(S3Error) -> [UInt8]
+}
+
+extension IAMStore: ProvisioningNotes {}
+
+/// Creates what `bootstrap` of the configuration names and the service does not have.
+///
+/// A user, a group or a bucket takes several calls. Before the first one a note is made, and after the last one it goes. So
+/// the next start of any node finishes what was broken off, and leaves alone what was whole once. Several nodes may be at it,
+/// so each call may have been made already.
+struct Provisioner: AccessCaller {
+    private typealias Wanted = ServerConfiguration.Bootstrap
+
+    private enum Item {
+        case policy(Wanted.Policy)
+        case group(Wanted.Group)
+        case user(Wanted.User)
+        case bucket(Wanted.Bucket)
+
+        /// Also of its note.
+        var name: String {
+            switch self {
+            case .policy(let policy): "policy=\(policy.name)"
+            case .group(let group): "group=\(group.name)"
+            case .user(let user): "user=\(user.name)"
+            case .bucket(let bucket): "bucket=\(bucket.name)"
+            }
+        }
+    }
+
+    private static let pauses = (first: Duration.seconds(1), longest: Duration.seconds(30))
+
+    let wanted: ServerConfiguration.Bootstrap
+    /// Of the buckets: the root account.
+    let owner: Owner
+    let objectOwnership: ObjectOwnership
+    let access: any AccessAdministration
+    let notes: any ProvisioningNotes
+    let engine: any ServedEngine
+    let logger: Logger
+
+    /// Returns when nothing is left to do, or cancelled.
+    func run() async {
+        guard !wanted.isEmpty else { return }
+        var pause = Self.pauses.first
+        while !Task.isCancelled {
+            do throws(AdminError) { return try await createAll() } catch {
+                logger.warning(
+                    "Bootstrap is delayed and will retry", metadata: ["reason": "\(error.message)", "pause": "\(pause)"])
+            }
+            try? await Task.sleep(for: pause)
+            pause = min(pause * 2, Self.pauses.longest)
+        }
+    }
+
+    /// - Throws: what may pass by itself. The rest is for the operator.
+    private func createAll() async throws(AdminError) {
+        let begun: Set<String>
+        do throws(IAMError) { begun = try await notes.notes() } catch { throw AdminError(error) }
+        // Each may refer to those before it.
+        let items =
+            wanted.policies.map(Item.policy) + wanted.groups.map(Item.group) + wanted.users.map(Item.user)
+            + wanted.buckets.map(Item.bucket)
+        for item in items {
+            do throws(AdminError) {
+                guard try await !exists(item) || begun.contains(item.name) else { continue }
+                try await note(item, true)
+                try await make(item)
+                try await note(item, false)
+                logger.notice("Bootstrap created a resource", metadata: ["what": "\(item.name)"])
+            } catch {
+                if error.status.code >= 500 || error.code == "ConcurrentModification" { throw error }
+                logger.error(
+                    "Bootstrap cannot create a resource; fix the configuration and restart",
+                    metadata: ["what": "\(item.name)", "reason": "\(error.message)"])
+            }
+        }
+    }
+}
+
+extension Provisioner {
+    @discardableResult
+    func call(_ action: String, _ parameters: [String: String?]) async throws(AdminError) -> AccessValue {
+        try await access.perform(AccessRequest(action, parameters.compactMapValues { $0 }))
+    }
+
+    /// - Parameter code: with which the call is refused if it was made before.
+    /// - Returns: whether it was not.
+    @discardableResult
+    private func call(
+        _ action: String, _ parameters: [String: String?], orAlready code: String
+    ) async throws(AdminError) -> Bool {
+        do throws(AdminError) {
+            try await call(action, parameters)
+            return true
+        } catch {
+            guard error.code == code else { throw error }
+            return false
+        }
+    }
+
+    private func note(_ item: Item, _ isThere: Bool) async throws(AdminError) {
+        do throws(IAMError) { try await notes.setNote(item.name, isThere) } catch { throw AdminError(error) }
+    }
+
+    private func exists(_ item: Item) async throws(AdminError) -> Bool {
+        switch item {
+        // Else the name stands for a ready-made one.
+        case .policy(let policy): return try await !policyARN(policy.name).hasPrefix("arn:aws:iam::aws:")
+        case .group(let group):
+            return try await call("GetGroup", ["GroupName": group.name, "MaxItems": "1"], orAlready: "NoSuchEntity")
+        case .user(let user): return try await call("GetUser", ["UserName": user.name], orAlready: "NoSuchEntity")
+        case .bucket(let bucket):
+            do throws(EngineError) {
+                _ = try await engine.getBucket(BucketReference(name: bucket.name, requiredOwner: nil), read: .linearizable)
+                return true
+            } catch {
+                guard error.code == .noSuchBucket else { throw AdminError(error) }
+                return false
+            }
+        }
+    }
+
+    private func make(_ item: Item) async throws(AdminError) {
+        switch item {
+        case .policy(let policy):
+            try await call(
+                "CreatePolicy", ["PolicyName": policy.name, "PolicyDocument": policy.document],
+                orAlready: "EntityAlreadyExists")
+        case .group(let group):
+            try await call("CreateGroup", ["GroupName": group.name], orAlready: "EntityAlreadyExists")
+            for policy in group.policies {
+                try await call("AttachGroupPolicy", ["GroupName": group.name, "PolicyArn": try await policyARN(policy)])
+            }
+        case .user(let user): try await make(user)
+        case .bucket(let bucket): try await make(bucket)
+        }
+    }
+
+    private func make(_ user: Wanted.User) async throws(AdminError) {
+        try await call("CreateUser", ["UserName": user.name], orAlready: "EntityAlreadyExists")
+        for group in user.groups { try await call("AddUserToGroup", ["UserName": user.name, "GroupName": group]) }
+        for policy in user.policies {
+            try await call("AttachUserPolicy", ["UserName": user.name, "PolicyArn": try await policyARN(policy)])
+        }
+        guard let key = user.accessKey else { return }
+        let parameters = ["UserName": user.name, "AccessKeyId": key.id, "SecretAccessKey": key.secret]
+        if try await call("CreateAccessKey", parameters, orAlready: "EntityAlreadyExists") { return }
+        let keys = try await list("ListAccessKeys", "AccessKeyMetadata", ["UserName": user.name])
+        guard keys.contains(where: { $0["AccessKeyId"].text == key.id }) else {
+            throw AdminError(.conflict, "EntityAlreadyExists", "The access key \(key.id) belongs to another user.")
+        }
+    }
+
+    private func make(_ bucket: Wanted.Bucket) async throws(AdminError) {
+        let reference = BucketReference(name: bucket.name, requiredOwner: nil)
+        var policy: [UInt8]?
+        if let text = bucket.policy {
+            do throws(S3Error) { policy = try await notes.policyToStore(text, on: bucket.name) } catch {
+                throw AdminError(error)
+            }
+        }
+        var documents = BucketDocuments()
+        documents[.ownershipControls] = objectOwnership.document
+        do throws(EngineError) {
+            do throws(EngineError) {
+                try await engine.write(
+                    CreateBucket(name: bucket.name, owner: owner, location: "", documents: documents))
+            } catch {
+                guard error.code == .bucketAlreadyOwnedByYou else { throw error }
+            }
+            if bucket.isVersioned {
+                try await engine.write(SetBucketVersioning(bucket: reference, versioning: .enabled))
+            }
+            if let policy {
+                try await engine.write(SetBucketDocument(bucket: reference, kind: .policy, bytes: policy))
+            }
+        } catch { throw AdminError(error) }
+    }
+}
+
+extension AdminError {
+    fileprivate init(_ error: IAMError) {
+        self.init(HTTPResponseStatus(statusCode: error.status), error.code, error.message)
+    }
+
+    fileprivate init(_ error: EngineError) { self.init(S3Error(error)) }
+
+    fileprivate init(_ error: S3Error) { self.init(error.httpStatus, error.code, error.message) }
+}

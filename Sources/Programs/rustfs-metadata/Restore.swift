@@ -1,0 +1,70 @@
+import AdminDocuments
+import ArgumentParser
+import Backup
+import Foundation
+import Logging
+import RustFSMetadata
+import ServerSettings
+import Telemetry
+
+/// `rustfs-metadata restore`: the data directory of a new node out of a snapshot file.
+struct Restore: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Create the data directory of a new node from a snapshot file.",
+        discussion: """
+            The directory must be empty or must not exist. A server started on it serves the snapshot's contents, either alone \
+            or as the first node of a new cluster. The other nodes of that cluster start with empty directories. Pass --config \
+            if the configuration places the store or the bodies elsewhere.
+
+            Exit codes: 0 restored, 1 restore failed, 64 invalid command line, 65 the file is damaged, incomplete or not a \
+            snapshot file, 78 invalid configuration.
+            """
+    )
+
+    @Option(help: ArgumentHelp("The snapshot file.", valueName: "file"))
+    var path: String
+
+    @Option(help: ArgumentHelp("The directory to create: the new node's data_dir.", valueName: "dir"))
+    var dataDir: String
+
+    @Option(help: ArgumentHelp("Configuration file (YAML) of the new node.", valueName: "file"))
+    var config: String?
+
+    @Flag(help: "Skip and list the objects whose bodies are damaged or missing in the file, and restore the rest.")
+    var skipLost = false
+
+    mutating func run() async throws {
+        let configuration = try load()
+        // As the server has it.
+        umask(0o077)
+        let writer = LineWriter()
+        let logger = Logger(label: "rustfs-metadata") { label in
+            LineLogHandler(label: label, level: .warning, format: .logfmt, writer: writer)
+        }
+        let engine = EngineConfiguration(configuration, logger: logger)
+        do throws(BackupError) {
+            let file = try await engine.restoring.run(AbsolutePath.of(path), skipsLost: skipLost)
+            var lines = BackupReport(file, isVerified: true).lines
+            if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
+            for line in lines { print(line) }
+            for object in file.lost { print(LostObjectDocument(object).line) }
+            print("restored  \(engine.directory); start a server on it")
+            print(
+                "          For a cluster, restore on this node only: the others start with empty directories and copy from it.")
+        } catch {
+            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            throw error.isOfFile ? ExitCode.badData : ExitCode.cannotRun
+        }
+    }
+
+    private func load() throws -> ServerConfiguration {
+        do throws(InvalidConfiguration) {
+            return try ServerConfiguration.load(
+                file: config, environment: ProcessInfo.processInfo.environment, flags: ["--data": dataDir]
+            ).configuration
+        } catch {
+            LineWriter.standardError.write(error.description)
+            throw ExitCode.badConfiguration
+        }
+    }
+}

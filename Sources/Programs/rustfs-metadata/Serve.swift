@@ -1,0 +1,149 @@
+import AdminDocuments
+import ArgumentParser
+import Foundation
+import Logging
+import Metrics
+import ServerSettings
+import Telemetry
+
+/// `rustfs-metadata [serve]`: reads the configuration, sets up log and metrics, and runs the server until it is told to stop.
+struct Serve: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Run a node until SIGTERM or SIGINT.",
+        discussion: """
+            Options override environment variables (RUSTFS_…), which override the configuration file, which overrides the \
+            defaults. docs/configuration.md describes every key.
+
+            Exit codes: 0 stopped on request, 1 could not start or continue, 64 invalid command line, 78 invalid configuration.
+            """
+    )
+
+    @Option(help: ArgumentHelp("Configuration file (YAML).", valueName: "file"))
+    var config: String?
+
+    @Option(help: ArgumentHelp("Data directory.", valueName: "dir"))
+    var data: String?
+
+    @Option(help: ArgumentHelp("Listen address for S3; port 0 picks a free port.", valueName: "host:port"))
+    var s3Address: String?
+
+    @Option(help: ArgumentHelp("Base domain for virtual-hosted-style bucket names. May be repeated.", valueName: "domain"))
+    var s3Domain: [String] = []
+
+    @Option(help: ArgumentHelp("Listen address for the admin API, metrics and health checks.", valueName: "host:port"))
+    var adminAddress: String?
+
+    @Option(help: ArgumentHelp("Listen address for the console, if it differs from the admin address.", valueName: "host:port"))
+    var consoleAddress: String?
+
+    @Option(help: ArgumentHelp("Listen address for gRPC, or off to disable it.", valueName: "host:port"))
+    var grpcAddress: String?
+
+    @Option(help: ArgumentHelp("trace, debug, info, notice, warning, error or critical.", valueName: "level"))
+    var logLevel: String?
+
+    @Flag(help: "Check the configuration and exit.")
+    var checkConfig = false
+
+    mutating func run() async throws {
+        let loaded = try load()
+        guard !checkConfig else {
+            for remark in loaded.remarks { print("\(remark)") }
+            print("The configuration is valid.")
+            return
+        }
+        let restart = SelfRestart()
+        DescriptorLimit.raise()
+        Allocator.configure()
+        Crash.endsAtOnce()
+        // The store's library makes files that every user may read.
+        umask(0o077)
+        // A client, or the reader of the log, that goes away is an error of one write, not the end of the process.
+        signal(SIGPIPE, SIG_IGN)
+        // Until the server waits for it, to read its certificates again.
+        signal(SIGHUP, SIG_IGN)
+        let trail = AuditTrail()
+        let logger = bootstrapLogging(loaded.configuration.log, trail)
+        let metrics = bootstrapMetrics(restartCount: restart.count)
+        report(loaded, to: logger)
+        do {
+            try await Server(
+                configuration: loaded.configuration, metrics: metrics, trail: trail, logger: logger, restart: restart,
+                configurationFault: { [self] in faultOfReading(again: loaded.configuration) }
+            ).run()
+        } catch {
+            logger.critical("The server is exiting with an error", metadata: ["error": "\(error)"])
+            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            throw ExitCode.cannotRun
+        }
+    }
+
+    private func load() throws -> LoadedConfiguration {
+        do throws(InvalidConfiguration) { return try read() } catch {
+            LineWriter.standardError.write(error.description)
+            throw ExitCode.badConfiguration
+        }
+    }
+
+    /// Why a restart would not bring the same node back; nil: it would.
+    private func faultOfReading(again running: ServerConfiguration) -> String? {
+        // A pipe would be empty the second time, and the server would start with the defaults.
+        var file = stat()
+        if let config, unsafe stat(config, &file) != 0 || file.st_mode & S_IFMT != S_IFREG {
+            return "the configuration is not a regular file and cannot be read again"
+        }
+        guard let next = try? read().configuration else { return "the configuration is no longer valid (see --check-config)" }
+        let isSameNode = next.dataDirectory == running.dataDirectory && next.metadata.local == running.metadata.local
+        return isSameNode ? nil : "the configuration now specifies different directories"
+    }
+
+    private func read() throws(InvalidConfiguration) -> LoadedConfiguration {
+        let flags = [
+            "--data": data, "--s3-address": s3Address, "--s3-domain": s3Domain.isEmpty ? nil : s3Domain.joined(separator: ","),
+            "--admin-address": adminAddress, "--console-address": consoleAddress, "--grpc-address": grpcAddress,
+            "--log-level": logLevel,
+        ]
+        return try ServerConfiguration.load(
+            file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
+            check: { configuration, report in
+                TLSFileCheck.run(configuration, report)
+                BootstrapCheck.run(configuration, report)
+            })
+    }
+
+    private func report(_ loaded: LoadedConfiguration, to logger: Logger) {
+        for remark in loaded.remarks {
+            let level: Logger.Level = remark.severity == .note ? .notice : .warning
+            logger.log(level: level, "Configuration diagnostic", metadata: ["remark": "\(remark)"])
+        }
+    }
+}
+
+extension Serve {
+    private func bootstrapLogging(_ log: ServerConfiguration.Log, _ trail: AuditTrail) -> Logger {
+        let level = Logger.Level(rawValue: log.level.rawValue) ?? .info
+        let format: LogLineFormat = log.format == .json ? .json : .logfmt
+        let writer = LineWriter()
+        LoggingSystem.bootstrap { label in
+            MultiplexLogHandler([LineLogHandler(label: label, level: level, format: format, writer: writer), trail.handler])
+        }
+        return Logger(label: "rustfs-metadata")
+    }
+
+    private func bootstrapMetrics(restartCount: Int) -> PrometheusMetricsFactory {
+        let metrics = PrometheusMetricsFactory()
+        MetricsSystem.bootstrap(metrics)
+        let process = ProcessMetrics()
+        metrics.registerCollector { process.samples() }
+        metrics.registerCollector {
+            [
+                .gauge("build_info", "The version and the commit, as a label.", 1, labels: [("version", Version.ofBuild)]),
+                .counter(
+                    "self_restarts",
+                    "Number of times that the process restarted itself after running out of space or file descriptors.",
+                    restartCount),
+            ]
+        }
+        return metrics
+    }
+}

@@ -1,0 +1,410 @@
+import Addresses
+import AdminAPI
+import AdminDocuments
+import Authorization
+import Engines
+import Foundation
+import GRPCAPI
+import GRPCServer
+import HTTP1Server
+import Logging
+import MetadataState
+import Migration
+import NIOCore
+import NIOPosix
+import Notifications
+import ReplicaCore
+import Replication
+import RustFSMetadata
+import S3API
+import ServerSettings
+import ServiceLifecycle
+import Synchronization
+import Telemetry
+import UnixSignals
+import WebConsole
+
+/// Wires the parts of a node, in the order of their needs, and takes them down in the reverse one. It decides nothing.
+struct Server: Service {
+    let configuration: ServerConfiguration
+    let metrics: PrometheusMetricsFactory
+    let trail: AuditTrail
+    let logger: Logger
+    let restart: SelfRestart
+    /// See `Recovery`.
+    let configurationFault: @Sendable () -> String?
+
+    /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
+    /// nothing that was acknowledged.
+    func run() async throws {
+        var group = ServiceGroupConfiguration(
+            services: [.init(service: Node(server: self), successTerminationBehavior: .gracefullyShutdownGroup)],
+            gracefulShutdownSignals: [.sigterm, .sigint], logger: Logger(label: "lifecycle", level: .warning))
+        group.maximumGracefulShutdownDuration = nil
+        try await ServiceGroup(configuration: group).run()
+    }
+}
+
+/// One start and stop of the server.
+private struct Node: Service {
+    let server: Server
+
+    private var configuration: ServerConfiguration { server.configuration }
+    private var logger: Logger { server.logger }
+    private let engineConfiguration: EngineConfiguration
+    private let connections: ConnectionLimits
+    private let recovery: Recovery
+
+    init(server: Server) {
+        self.server = server
+        engineConfiguration = EngineConfiguration(server.configuration, logger: server.logger)
+        connections = ConnectionLimits(budgeting: server.configuration, server.logger)
+        recovery = Recovery(
+            server.restart, probe: ResourceProbe(engineConfiguration), configurationFault: server.configurationFault,
+            logger: server.logger)
+    }
+
+    func run() async throws {
+        try await recovery.supervise { try await runOnce() }
+    }
+
+    private func runOnce() async throws {
+        let lock = try EngineOpening.lock(engineConfiguration)
+        let loops = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount)
+        try await ending(with: { try? await loops.shutdownGracefully() }) {
+            switch (configuration.metadata.engineType, engineConfiguration.cluster) {
+            case (.replicated, let cluster?): try await runReplicated(cluster, on: loops)
+            case (.local, _), (.replicated, nil): try await runLocal(on: loops)
+            }
+        }
+        withExtendedLifetime(lock) {}
+        logger.info("The server has stopped")
+    }
+
+    private func runLocal(on loops: MultiThreadedEventLoopGroup) async throws {
+        let secrets = try MasterSecrets.load(configuration)
+        let engine = try await EngineOpening.local(engineConfiguration)
+        try await run(engine, masterSecrets: secrets, on: loops)
+    }
+
+    private func runReplicated(
+        _ cluster: ClusterConfiguration, on loops: MultiThreadedEventLoopGroup
+    ) async throws {
+        let secrets = try MasterSecrets.load(configuration)
+        let engine = try await EngineOpening.replicated(engineConfiguration, cluster)
+        server.metrics.registerReplication(engine)
+        try await run(engine, masterSecrets: secrets, on: loops) { try await engine.start() }
+    }
+
+    /// - Parameter startPeers: returns where the node listens for the others of its cluster.
+    private func run(
+        _ engine: some ServedEngine, masterSecrets: [String], on loops: MultiThreadedEventLoopGroup,
+        startPeers: @escaping () async throws -> SocketAddress? = { nil }
+    ) async throws {
+        func run(front: some ObjectEngine) async throws {
+            let backend = Backend(
+                engine, front: front, configuration, masterSecrets: masterSecrets, metrics: server.metrics, logger: logger)
+            try await ending(with: backend.close) { try await serve(backend, on: loops, peers: try await startPeers()) }
+        }
+        guard let from = configuration.readThrough else { return try await run(front: engine) }
+        let source: S3Client
+        do {
+            source = try await S3Client(
+                from.url, region: from.region, accessKey: from.accessKey, secretKey: from.secretKey,
+                authorityFile: from.authorityFile)
+        } catch {
+            await engine.close()
+            throw error
+        }
+        logger.notice("Buckets are read through from another server", metadata: ["source": "\(from.url)"])
+        try await run(front: ReadThroughEngine(engine, source: source, buckets: from.buckets, logger: logger))
+    }
+
+    /// The one way in which a part of the node is taken down: `end` runs when `body` has, whether that has returned or thrown.
+    private func ending(with end: () async -> Void, _ body: () async throws -> Void) async throws {
+        do {
+            try await body()
+        } catch {
+            await end()
+            throw error
+        }
+        await end()
+    }
+
+    private func serve(
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, on loops: MultiThreadedEventLoopGroup,
+        peers: SocketAddress?
+    ) async throws {
+        let status = NodeStatus()
+        let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
+        let front = MinIOPaths(before: backend.s3Handler) { [recovery] probe in
+            switch probe {
+            case .live: return recovery.livenessFault(after: await backend.engine.fault()) == nil
+            case .ready: return await backend.engine.readiness() == .ready && status.isServing
+            case .dispensable: return await backend.engine.isDispensable()
+            }
+        }
+        let s3 = HTTPServer(configuration: try s3Configuration(), handler: front, eventLoopGroup: loops, logger: logger)
+        let listeners = backend.s3Handler.operations.listeners
+        listeners.open(backend.s3Handler.configuration, metrics: server.metrics)
+        let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
+        let (admin, console) = try administration(backend, access, history, status, on: loops)
+        server.metrics.registerHTTPServer("s3") { s3.statistics }
+        let grpc = try grpcServer(backend, on: loops)
+
+        try await ending(with: {
+            status.setServing(false)
+            listeners.close()
+            logger.info("Stopping: waiting for requests in flight to finish")
+            let impatience = Task { if !recovery.isRestarting { await endAtSecondSignal() } }
+            grpc?.health.stopServing()
+            let configured = Duration.seconds(configuration.s3.limits.shutdownTimeoutSeconds)
+            let grace = recovery.isRestarting ? min(configured, Recovery.graceDuration) : configured
+            async let grpcEnd: Void? = grpc?.server.stop(gracefully: grace)
+            await s3.stop(gracefully: grace)
+            _ = await grpcEnd
+            await console?.stop(gracefully: .seconds(1))
+            await admin.stop(gracefully: .seconds(1))
+            impatience.cancel()
+        }) {
+            let adminAddresses = try await start(admin, "Admin")
+            let s3Addresses = try await start(s3, "S3")
+            status.s3Port.store(s3Addresses.first?.port ?? 0, ordering: .relaxed)
+            let consoleAddresses = if let console { try await start(console, "Console") } else { adminAddresses }
+            let grpcAddresses = if let grpc { try await startGRPC(grpc.server) } else { [SocketAddress]() }
+            let hangups = await UnixSignalsSequence(trapping: .sighup)
+            let renewal = Task { await renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups) }
+            let sampling = Task { await history.run() }
+            let watch = Task { await watchCertificates() }
+            let bootstrap = Provisioner(
+                wanted: configuration.bootstrap, owner: configuration.s3.owners[0],
+                objectOwnership: ObjectOwnership(configuration.s3.objectOwnership), access: access,
+                notes: backend.s3Handler.iam, engine: backend.engine,
+                logger: logger)
+            let creation = Task {
+                await MasterSecrets.takeOver(backend.s3Handler.iam, logger)
+                await bootstrap.run()
+            }
+            let keyWatch = Task { await MasterSecrets.watch(backend.s3Handler.iam, of: backend.engine, server.metrics, logger) }
+            let retention = Task {
+                await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
+            }
+            let deliveries = DeliveryFigures()
+            server.metrics.registerNotifications(deliveries)
+            let notifier = Notifier(
+                engine: backend.engine, region: configuration.s3.region, figures: deliveries, logger: logger
+            ) { backend.engine.isInCharge }
+            let notification = Task { await notifier.run(EventTargets(configuration).all) }
+            defer { for task in [sampling, retention, notification, creation, keyWatch, renewal, watch] { task.cancel() } }
+            status.setServing(true)
+            announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
+            await recovery.watch(backend.engine)
+        }
+    }
+
+    /// - Parameter name: the endpoint's; in small letters the section of its configuration.
+    private func start(_ server: TCPServer<some ServerPart>, _ name: String) async throws -> [SocketAddress] {
+        do {
+            return try await server.start()
+        } catch {
+            throw EndpointError(name: name, reason: "\(error)")
+        }
+    }
+
+    /// A default address that is taken does not keep the node from starting: its configuration may be older than this endpoint.
+    private func startGRPC(_ server: GRPCServer) async throws -> [SocketAddress] {
+        do {
+            return try await start(server, "gRPC")
+        } catch  where configuration.grpc.isDefault {
+            logger.warning("The server is running without gRPC", metadata: ["reason": "\(error)"])
+            return []
+        }
+    }
+
+    /// What people and scripts read: exactly these lines on standard output.
+    private func announce(
+        s3: [SocketAddress], admin: [SocketAddress], console: [SocketAddress], grpc: [SocketAddress], peers: SocketAddress?
+    ) {
+        let scheme = configuration.tls == nil ? "http" : "https"
+        for address in s3 { LineWriter.standardOutput.write("S3 endpoint: \(scheme)://\(address.authority)") }
+        let adminScheme = configuration.admin.tls == nil ? "http" : "https"
+        for address in admin { LineWriter.standardOutput.write("Admin endpoint: \(adminScheme)://\(address.authority)") }
+        for address in console where configuration.console.isEnabled {
+            LineWriter.standardOutput.write("Console: \(adminScheme)://\(address.authority)/console/")
+        }
+        for address in grpc { LineWriter.standardOutput.write("gRPC endpoint: \(address.authority)") }
+        if let peers { LineWriter.standardOutput.write("Peer endpoint: \(peers.authority)") }
+        LineWriter.standardOutput.write("ready")
+        logger.info("The server is ready", metadata: ["s3": "\(s3.map(\.authority))", "admin": "\(admin.map(\.authority))"])
+    }
+
+    /// What cannot be used changes nothing.
+    private func renewCertificates(
+        of s3: HTTPServer, _ grpc: GRPCServer?, _ admin: [HTTPServer?], at signals: UnixSignalsSequence
+    ) async {
+        for await _ in signals {
+            do {
+                let (s3TLS, adminTLS) = try await NIOThreadPool.singleton.runIfActive { [configuration] in
+                    (try configuration.tls?.load(), try configuration.admin.tls?.load())
+                }
+                if let s3TLS {
+                    try s3.renewTLS(s3TLS)
+                    try grpc?.renewTLS(s3TLS)
+                }
+                if let adminTLS { for server in admin { try server?.renewTLS(adminTLS) } }
+                logger.notice(
+                    "SIGHUP: the certificates were reloaded",
+                    metadata: ["s3": "\(s3TLS != nil)", "admin": "\(adminTLS != nil)"])
+                await warnOfCertificates()
+            } catch {
+                logger.error(
+                    "SIGHUP: the new certificates cannot be used; keeping the old ones", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    /// A node may run for longer than its certificates are valid.
+    private func watchCertificates() async {
+        while (try? await Task.sleep(for: .seconds(86_400))) != nil { await warnOfCertificates() }
+    }
+
+    private func warnOfCertificates() async {
+        try? await NIOThreadPool.singleton.runIfActive { [configuration, logger] in
+            TLSFileCheck.run(configuration) { _, key, message in
+                logger.warning("A certificate needs attention", metadata: ["key": "\(key)", "remark": "\(message)"])
+            }
+        }
+    }
+
+    private func endAtSecondSignal() async {
+        for await signal in await UnixSignalsSequence(trapping: .sigterm, .sigint) {
+            logger.warning("Received a second signal: exiting without waiting for requests", metadata: ["signal": "\(signal)"])
+            _exit(1)
+        }
+    }
+}
+
+extension Node {
+    /// - Returns: `console` is nil unless that has an address of its own.
+    private func administration(
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, _ access: any AccessAdministration,
+        _ history: RequestHistory,
+        _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
+    ) throws -> (admin: HTTPServer, console: HTTPServer?) {
+        func service(at address: NetworkAddress) -> AdminService {
+            AdminService(
+                version: Version.ofBuild, metrics: server.metrics,
+                readiness: {
+                    status.isServing ? await backend.engine.readiness() : .notReady("the server is starting or stopping")
+                }, livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
+                cluster: backend.engine.administration,
+                snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
+                changes: ChangeRequests(engine: backend.engine), buckets: RewindRequests(engine: backend.engine),
+                credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
+        }
+        func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) throws -> HTTPServer {
+            HTTPServer(configuration: try adminConfiguration(address), handler: handler, eventLoopGroup: loops, logger: logger)
+        }
+        let admin = configuration.admin.address
+        guard configuration.console.isEnabled else { return (try listener(service(at: admin), at: admin), nil) }
+        let own = configuration.console.address
+        var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
+        settings.heldBodyCount = { backend.engine.bodies.heldCount }
+        let console = ConsoleService(
+            settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,
+            admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
+        server.metrics.registerCollector { console.signInSamples }
+        guard let own else { return (try listener(console, at: admin), nil) }
+        return (try listener(service(at: admin), at: admin), try listener(console, at: own))
+    }
+
+    private func adminConfiguration(_ address: NetworkAddress) throws -> HTTPServerConfiguration {
+        var http = HTTPServerConfiguration(host: address.host, port: address.port)
+        http.limits.connectionCountMax = connections.admin
+        http.limits.connectionCountMaxPerAddress = 64
+        // A page is small.
+        http.limits.heldByteCountMax = 32 << 20
+        http.tls = try configuration.admin.tls?.load()
+        return http
+    }
+
+    /// - Returns: nil: the configuration has switched it off.
+    private func grpcServer(
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, on loops: MultiThreadedEventLoopGroup
+    ) throws -> (server: GRPCServer, health: GRPCHealth)? {
+        guard let address = configuration.grpc.address else { return nil }
+        let limits = configuration.s3.limits
+        var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: try configuration.tls?.load())
+        grpc.limits.connectionCountMax = connections.grpc
+        grpc.limits.connectionCountMaxPerAddress = limits.connectionCountMaxPerAddress
+        grpc.limits.heldByteCountMax = limits.bufferBytesMax
+        // A transaction with all the bodies that it may have, and as much again of what is said of them.
+        grpc.limits.messageByteCountMax = 2 * MetadataOperation.transactionByteCountMax
+        let shared = backend.s3Handler
+        let metadata = MetadataService(
+            shared.operations.objects, authority: shared.authority, limits: shared.configuration.limits,
+            failures: shared.failures)
+        let health = GRPCHealth(["": .serving, MetadataService<LocalEngine>.name: .serving])
+        let server = GRPCServer(
+            configuration: grpc,
+            services: [try metadata.service(), health.service]
+                + (try GRPCReflection(descriptorSets: [MetadataProtos.descriptorSet]).serviceList),
+            eventLoopGroup: loops, logger: logger)
+        self.server.metrics.registerGRPCServer { server.statistics }
+        return (server, health)
+    }
+
+    private func s3Configuration() throws -> HTTPServerConfiguration {
+        let s3 = configuration.s3
+        var http = HTTPServerConfiguration(host: s3.address.host, port: s3.address.port)
+        http.tls = try configuration.tls?.load()
+        http.limits.requestLineByteCountMax = s3.limits.requestLineBytesMax
+        http.limits.headersByteCountMax = s3.limits.headerBytesMax
+        http.limits.headerCountMax = s3.limits.headerCountMax
+        http.limits.connectionCountMax = connections.s3
+        http.limits.connectionCountMaxPerAddress = s3.limits.connectionCountMaxPerAddress
+        http.limits.heldByteCountMax = s3.limits.bufferBytesMax
+        http.timeouts.head = .seconds(s3.limits.headTimeoutSeconds)
+        http.timeouts.idle = .seconds(s3.limits.idleTimeoutSeconds)
+        http.timeouts.sendWindow = .seconds(s3.limits.readTimeoutSeconds)
+        return http
+    }
+}
+
+/// An endpoint could not start.
+private struct EndpointError: Error, CustomStringConvertible {
+    let name: String
+    let reason: String
+
+    var description: String {
+        let section = name.lowercased()
+        let places = "\(section).address, RUSTFS_\(section.uppercased())_ADDRESS or --\(section)-address"
+        return "\(name) endpoint: \(reason); change it with \(places)"
+            + (section == "grpc" ? " (off disables the endpoint)" : "")
+    }
+}
+
+/// Whether requests are accepted, as the readiness page tells it.
+private final class NodeStatus: Sendable {
+    /// 0 until the S3 endpoint listens.
+    let s3Port = Atomic<Int>(0)
+    private let serving = Atomic<Bool>(false)
+    var isServing: Bool { serving.load(ordering: .acquiring) }
+    func setServing(_ value: Bool) { serving.store(value, ordering: .releasing) }
+}
+
+extension SocketAddress {
+    /// As in a URL: an IPv6 address in brackets.
+    fileprivate var authority: String {
+        let host = ipAddress ?? "localhost"
+        let port = port.map { ":\($0)" } ?? ""
+        return (host.contains(":") ? "[\(host)]" : host) + port
+    }
+}
+
+extension Logger {
+    fileprivate init(label: String, level: Logger.Level) {
+        self.init(label: label)
+        logLevel = level
+    }
+}

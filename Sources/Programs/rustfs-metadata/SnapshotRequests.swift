@@ -1,0 +1,152 @@
+import AdminAPI
+import AdminDocuments
+import Authorization
+import Backup
+import Engines
+import FileAccess
+import MetadataState
+import NIOHTTP1
+import Replication
+
+/// Has snapshots written to files, and restored from them, as the administration interface asks.
+struct SnapshotRequests: SnapshotAdministration {
+    let exporter: BackupExporter
+    let engine: any ServedEngine
+
+    var export: SnapshotExportDocument? { exporter.progress.map { SnapshotExportDocument($0) } }
+
+    func lostObjects(from start: Int) -> [LostObjectDocument] {
+        (exporter.progress?.lost ?? []).dropFirst(start).prefix(LostObjectDocument.pageCountMax).map { LostObjectDocument($0) }
+    }
+
+    func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
+        var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
+        backup.skipsLost = request.skipLost ?? false
+        if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
+        if request.consistency != .eventual { try await awaitNewestState() }
+        do throws(BackupError) {
+            try await exporter.start(backup)
+        } catch {
+            let (status, code) = Self.status(of: error)
+            throw AdminError(status, code, "\(error)")
+        }
+        guard let export else { throw AdminError(.internalServerError, "Failed", "The snapshot was not started.") }
+        return export
+    }
+
+    /// A node that lags does not have the last writes yet that others have acknowledged.
+    private func awaitNewestState() async throws(AdminError) {
+        do throws(EngineError) { _ = try await engine.view(.linearizable) } catch {
+            throw AdminError(
+                .serviceUnavailable, "NoLeader",
+                "No leader has confirmed that this node has all acknowledged writes (\(error)), so nothing was written. Retry when GET /metadata/status shows a leader. If the cluster cannot recover, use consistency eventual to write this node's local state."
+            )
+        }
+    }
+
+    var restore: RestoreDocument? { engine.restoring?.progress.map { RestoreDocument($0) } }
+
+    func begin(_ request: RestoreRequest) async throws(AdminError) -> RestoreDocument {
+        guard let restorer = engine.restoring else {
+            throw AdminError(
+                .notFound, "NotFound",
+                "This node is not part of a cluster (engine_type: local). Create a new data directory from the file with `rustfs-metadata restore`."
+            )
+        }
+        guard request.path.hasPrefix("/") else {
+            throw AdminError(
+                .badRequest, "InvalidPath", "The snapshot path '\(request.path)' is invalid: it must be an absolute path.")
+        }
+        do throws(RestoreError) { try restorer.start(request.path) } catch {
+            let status: HTTPResponseStatus = if case .busy = error { .conflict } else { .serviceUnavailable }
+            throw AdminError(status, error.code, "\(error)")
+        }
+        guard let restore else { throw AdminError(.internalServerError, "Failed", "The restore was not started.") }
+        return restore
+    }
+
+    private static func status(of error: BackupError) -> (HTTPResponseStatus, String) {
+        switch error {
+        case .badPath: (.badRequest, "InvalidPath")
+        case .exists: (.conflict, "Exists")
+        case .busy: (.conflict, "Busy")
+        case .stopped: (.serviceUnavailable, "Stopping")
+        case .spaceMissing: (.insufficientStorage, "NoSpace")
+        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
+            .notEmpty,
+            .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store:
+            (.internalServerError, "Failed")
+        }
+    }
+}
+
+extension SnapshotExportDocument {
+    init(_ progress: BackupProgress) {
+        var (state, done, id, failure): (State, UInt64, String?, String?) = (.running, progress.writtenByteCount, nil, nil)
+        switch progress.state {
+        case .running: break
+        case .done(let name): (state, done, id) = (.done, progress.fileByteCount, name)
+        case .failed(let error): (state, failure) = (.failed, "\(error)")
+        }
+        self.init(
+            path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
+            bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
+        if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
+        if !progress.lost.isEmpty { lostCount = progress.lost.count }
+    }
+}
+
+extension LostObjectDocument {
+    init(_ lost: LostObject) {
+        self.init(bucket: lost.bucket, key: "\(lost.key)", size: lost.size)
+        switch lost.kind {
+        case .version(let id): versionId = id.text
+        case .part(let upload, let number): (uploadId, partNumber) = (upload.text, number)
+        }
+    }
+}
+
+extension RestoreDocument {
+    init(_ progress: RestoreProgress) {
+        var (state, phase, entry, failure): (State, String?, UInt64?, RestoreError?) = (.running, nil, nil, nil)
+        switch progress.state {
+        case .running(let current): phase = current.rawValue
+        case .done(let index): (state, entry) = (.done, index)
+        case .failed(let error): (state, failure) = (.failed, error)
+        }
+        let answer = failure?.answer(about: progress.path)
+        self.init(
+            path: progress.path, state: state, phase: phase, id: progress.id, bytesDone: progress.doneByteCount,
+            bytesTotal: progress.byteCount, entry: entry, errorCode: answer?.code, error: answer?.message)
+    }
+}
+
+extension RestoreError {
+    /// For readers of the status. No snapshot, no file and no permission are one answer: else a caller could try out which files this machine
+    /// has. The log tells them apart.
+    fileprivate func answer(about path: String) -> (code: String, message: String) {
+        let isUnreadable =
+            switch self {
+            case .file(.foreign): true
+            case .file(.fileSystem(let error)): error.path == path
+            default: false
+            }
+        guard isUnreadable else { return (code, "\(self)") }
+        return ("InvalidFile", "There is no snapshot file at \(path) that this node can read. See its log for details.")
+    }
+
+    /// What docs/admin-api.yaml calls it.
+    fileprivate var code: String {
+        switch self {
+        case .file(.spaceMissing): "NoSpace"
+        case .file(let error): error.isOfFile ? "InvalidFile" : "Failed"
+        case .busy: "Busy"
+        case .version: "ClusterVersion"
+        case .younger: "YoungerCluster"
+        case .absent: "BodiesMissing"
+        case .refused: "Refused"
+        case .unknown: AdminErrorDocument.unknownOutcome
+        case .stopped: "Stopping"
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import CRocksDB
+import CRocksDBLogger
+import Glibc
+
+extension RocksDBDatabase {
+    /// Commits the writes atomically. The caller excludes other writers.
+    /// - Throws: `.incomplete` if writes are stalled and `mayWait` is false. Nothing is written then.
+    func write(_ overlay: TransactionOverlay, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
+        let batch = unsafe rocksdb_writebatch_create()
+        defer { unsafe rocksdb_writebatch_destroy(batch) }
+        for range in overlay.deletedRanges {
+            let family = unsafe families[range.family.index]
+            unsafe range.lowerBound.withCBytes { start, startCount in
+                unsafe range.upperBound.withCBytes { end, endCount in
+                    unsafe rocksdb_writebatch_delete_range_cf(batch, family, start, startCount, end, endCount)
+                }
+            }
+        }
+        unsafe overlay.forEach { index, key, value in
+            let family = unsafe families[index]
+            unsafe key.withCBytes { keyStart, keyCount in
+                if let value = unsafe value {
+                    unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
+                } else {
+                    unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)
+                }
+            }
+        }
+        try unsafe write(batch, synced: synced, mayWait: mayWait)
+        if synced && !usesWriteAheadLog { try flush() }
+    }
+
+    private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
+        Self.disablePerformanceCounters()
+        let options = unsafe rocksdb_writeoptions_create()
+        defer { unsafe rocksdb_writeoptions_destroy(options) }
+        unsafe rocksdb_writeoptions_disable_WAL(options, usesWriteAheadLog ? 0 : 1)
+        unsafe rocksdb_writeoptions_set_no_slowdown(options, mayWait ? 0 : 1)
+        unsafe rocksdb_writeoptions_set_sync(options, usesWriteAheadLog && synced ? 1 : 0)
+        try unsafe checkingRocksDB(path: path) { unsafe rocksdb_write(handle, options, batch, $0) }
+    }
+
+    /// Writes all memtables to files. Without a write-ahead log that is one change of the manifest, whatever is written meanwhile.
+    ///
+    /// No other call may make RocksDB flush beside writes then. For a checkpoint or a compaction of a range, RocksDB before 8.1 picks
+    /// the families that are not empty, lets writes go on, and flushes only those: a later commit is torn (facebook/rocksdb#11148).
+    /// This call names all families, and RocksDB looks at them while writes wait.
+    func flush(mayStallWrites: Bool = false) throws(KeyValueStoreError) {
+        let all: [OpaquePointer?] = unsafe families
+        try unsafe checkingRocksDB(path: path) { unsafe crocksdb_flush(handle, all, all.count, mayStallWrites, $0) }
+    }
+
+    /// Copies the committed state to `target`, which must not exist while its parent must.
+    func createCheckpoint(at target: String) throws(KeyValueStoreError) {
+        // RocksDB flushes first if its log has this size. Without a log it must not, and the files of any moment are one state.
+        let logByteCountForFlush: UInt64 = usesWriteAheadLog ? 0 : .max
+        try awaitRoomInLevelZero()
+        if !usesWriteAheadLog, access == .all { try flush() }
+        let checkpoint = try unsafe checkingRocksDB(path: path) { unsafe rocksdb_checkpoint_object_create(handle, $0) }
+        defer { unsafe rocksdb_checkpoint_object_destroy(checkpoint) }
+        try unsafe checkingRocksDB(path: target) {
+            unsafe rocksdb_checkpoint_create(checkpoint, target, logByteCountForFlush, $0)
+        }
+    }
+
+    /// With 19 tables in level 0, RocksDB lets a flush wait for a compaction. On a full disk that may be put off for ever, and a server that
+    /// is told to stop would wait with it.
+    private func awaitRoomInLevelZero() throws(KeyValueStoreError) {
+        let (tableCountMax, deadline) = (16, ContinuousClock.now + .seconds(20))
+        let indices = unsafe families.indices
+        while indices.contains(where: { files(ofFamily: $0).tables.count(where: { $0.level == 0 }) > tableCountMax }) {
+            guard !isClosed else { throw .storeIsClosed }
+            guard ContinuousClock.now < deadline else {
+                throw KeyValueStoreError(.noSpace, "the store at \(path) is waiting for space to compact its files")
+            }
+            usleep(100_000)
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import CRocksDB
+import CRocksDBLogger
+import Glibc
+
+/// RocksDB's option objects for one store. They outlive the open call because statistics read the cache.
+///
+/// `@safe`: RocksDB's C interface asks only that an option object lives while it is changed and while a database is opened with it.
+@safe struct RocksDBNativeOptions: ~Copyable {
+    let database: OpaquePointer
+    /// One per column family, in the order of the families given.
+    let families: [OpaquePointer]
+    let blockCache: OpaquePointer
+    /// Holds the files of a store in memory.
+    private let memory: OpaquePointer?
+
+    init(_ options: RocksDBOptions, families: [ColumnFamily], access: RocksDBAccess) {
+        let blockCache = unsafe rocksdb_cache_create_lru(options.blockCacheBytes).unsafelyUnwrapped
+        let database = unsafe rocksdb_options_create().unsafelyUnwrapped
+        unsafe self.blockCache = blockCache
+        unsafe self.database = database
+        unsafe memory = options.isInMemory ? rocksdb_create_mem_env() : nil
+        if let memory = unsafe memory { unsafe rocksdb_options_set_env(database, memory) }
+        unsafe Self.configureDatabase(database, options)
+        unsafe Self.configureOpenFiles(database, options, access: access)
+        unsafe Self.configureTables(database, options, blockCache: blockCache)
+        unsafe self.families = families.map { family in
+            let copy = unsafe rocksdb_options_create_copy(database).unsafelyUnwrapped
+            if family.holdsLargeValues { unsafe Self.configureBlobs(copy, options, blockCache: blockCache) }
+            return unsafe family.hintPrefixByteCount > 0 ? Self.addHints(family.hintPrefixByteCount, to: copy) : copy
+        }
+    }
+
+    deinit {
+        unsafe families.forEach { unsafe rocksdb_options_destroy($0) }
+        unsafe rocksdb_options_destroy(database)
+        unsafe rocksdb_cache_destroy(blockCache)
+        if let memory = unsafe memory { unsafe rocksdb_env_destroy(memory) }
+    }
+
+    private static func configureDatabase(_ native: OpaquePointer, _ options: RocksDBOptions) {
+        unsafe rocksdb_options_set_create_if_missing(native, 1)
+        unsafe rocksdb_options_set_create_missing_column_families(native, 1)
+        unsafe rocksdb_options_set_paranoid_checks(native, 1)
+        // A torn last record is what a crash leaves and was never acknowledged. Anything else in the log must not be
+        // guessed about: point-in-time recovery would silently drop acknowledged commits behind a damaged record.
+        unsafe rocksdb_options_set_wal_recovery_mode(native, CInt(rocksdb_tolerate_corrupted_tail_records_recovery))
+        unsafe rocksdb_options_set_max_total_wal_size(native, options.writeAheadLogBytesMax)
+        unsafe rocksdb_options_set_atomic_flush(native, options.usesWriteAheadLog ? 0 : 1)
+        unsafe rocksdb_options_set_write_buffer_size(native, options.writeBufferBytes)
+        unsafe rocksdb_options_set_db_write_buffer_size(native, options.writeBuffersBytesMax)
+        // Most keys that a write looks up are new: the filter spares the search of the memtable.
+        unsafe rocksdb_options_set_memtable_prefix_bloom_size_ratio(native, options.memtableBloomRatio)
+        unsafe rocksdb_options_set_memtable_whole_key_filtering(native, 1)
+        unsafe rocksdb_options_set_max_background_jobs(native, CInt(clamping: options.backgroundJobs))
+        unsafe rocksdb_options_set_target_file_size_base(native, options.tableFileBytes)
+        unsafe crocksdb_make_write_errors_final(native)
+        // Readers on event loops release iterators and snapshots: deleting what those held is left to background threads.
+        unsafe rocksdb_options_set_avoid_unnecessary_blocking_io(native, 1)
+        unsafe rocksdb_options_set_bytes_per_sync(native, 1 << 20)
+        unsafe rocksdb_options_set_level_compaction_dynamic_level_bytes(native, 1)
+        unsafe rocksdb_options_set_compression(native, CInt(rocksdb_lz4_compression))
+        unsafe RocksDBLog.install(options.log, in: native)
+        unsafe rocksdb_options_set_stats_dump_period_sec(native, 0)
+        unsafe rocksdb_options_set_stats_persist_period_sec(native, 0)
+    }
+
+    private static func configureOpenFiles(_ native: OpaquePointer, _ options: RocksDBOptions, access: RocksDBAccess) {
+        let limit = sysconf(CInt(_SC_OPEN_MAX))
+        let count = options.openFileCount(descriptorCountMax: limit > 0 ? limit : .max, isReadOnly: access == .reading)
+        unsafe rocksdb_options_set_max_open_files(native, CInt(clamping: count))
+        // RocksDB rounds the number up for each shard of its cache of open files, of which it has 64 otherwise.
+        if count < 512 { unsafe rocksdb_options_set_table_cache_numshardbits(native, 2) }
+    }
+
+    private static func configureTables(
+        _ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer
+    ) {
+        let tables = unsafe rocksdb_block_based_options_create()
+        defer { unsafe rocksdb_block_based_options_destroy(tables) }
+        unsafe rocksdb_block_based_options_set_block_cache(tables, blockCache)
+        unsafe rocksdb_block_based_options_set_block_size(tables, options.blockBytes)
+        unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks(tables, 1)
+        unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(tables, 1)
+        unsafe rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(tables, 1)
+        // Fixed, because the check of table files before opening knows the footer of this version.
+        unsafe rocksdb_block_based_options_set_format_version(tables, 5)
+        unsafe rocksdb_block_based_options_set_data_block_index_type(
+            tables, CInt(rocksdb_block_based_table_data_block_index_type_binary_search_and_hash))
+        // The table options take ownership of the filter policy.
+        unsafe rocksdb_block_based_options_set_filter_policy(
+            tables, rocksdb_filterpolicy_create_bloom_full(options.bloomBitsPerKey))
+        unsafe rocksdb_options_set_block_based_table_factory(native, tables)
+    }
+
+    /// The C interface has no function for this option, but reads all options from text.
+    /// - Returns: what takes the place of `native`.
+    private static func addHints(_ prefixByteCount: Int, to native: OpaquePointer) -> OpaquePointer {
+        let result = unsafe rocksdb_options_create().unsafelyUnwrapped
+        var message: UnsafeMutablePointer<CChar>?
+        unsafe rocksdb_get_options_from_string(
+            native, "memtable_insert_with_hint_prefix_extractor=capped:\(prefixByteCount)", result, &message)
+        if let message = unsafe message { preconditionFailure("RocksDB refuses an option: \(unsafe String(cString: message))") }
+        unsafe rocksdb_options_destroy(native)
+        return unsafe result
+    }
+
+    private static func configureBlobs(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {
+        unsafe rocksdb_options_set_enable_blob_files(native, 1)
+        unsafe rocksdb_options_set_min_blob_size(native, options.blobBytesMin)
+        unsafe rocksdb_options_set_blob_file_size(native, 64 << 20)
+        unsafe rocksdb_options_set_enable_blob_gc(native, 1)
+        // By default every compaction moves the blobs of the oldest quarter of the files, garbage or not. `RocksDBReclaimer` says when to.
+        unsafe rocksdb_options_set_blob_gc_age_cutoff(native, 0)
+        // Without a cache for them, a `.memory` read could never return a large value.
+        unsafe rocksdb_options_set_blob_cache(native, blockCache)
+    }
+}

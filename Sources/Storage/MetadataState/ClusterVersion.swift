@@ -1,0 +1,41 @@
+/// The rules by which a cluster applies its log. An entry of the log raises it once every member knows the new ones.
+package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package var rawValue: UInt32
+
+    package init(_ rawValue: UInt32) { self.rawValue = rawValue }
+
+    package static let first = ClusterVersion(1)
+    /// The state can be replaced through the log (`RestoreStep`), and messages of bodies ask who holds what.
+    package static let restores = ClusterVersion(2)
+    /// A body that too few members hold is not deleted when the operation that names it is refused: it is offered again.
+    package static let offersAgain = ClusterVersion(2)
+    /// Buckets have documents (`SetBucketDocument`).
+    package static let bucketDocuments = ClusterVersion(3)
+    /// There are access records (`ChangeAccess`).
+    package static let accessRecords = ClusterVersion(4)
+    /// Objects have access control lists, and buckets can be created with documents.
+    package static let accessControlLists = ClusterVersion(5)
+    /// Changes are kept for the change feed, there are transactions, and buckets know since when they have versions.
+    package static let changeFeed = ClusterVersion(6)
+    /// Objects can be renamed (`RenameObject`), and versions share bodies.
+    package static let renaming = ClusterVersion(7)
+    /// Members tell each other how much space their disks have left.
+    package static let freeSpace = ClusterVersion(8)
+    /// Members tell each other what is wrong with them, and what their clocks say.
+    package static let healthReports = ClusterVersion(9)
+    /// The clocks of a majority bound the time of every operation.
+    package static let boundedTime = ClusterVersion(9)
+    /// Members compute their digests anew from their records when the leader asks, and a damaged one is sent a snapshot.
+    package static let deepVerification = ClusterVersion(9)
+    /// See `StoredFeature`.
+    package static let moreChecksums = ClusterVersion(9)
+    package static let widerPolicies = ClusterVersion(9)
+    /// A change of a bucket's tags may name the tags that it replaces.
+    package static let swapsBucketTags = ClusterVersion(9)
+    /// What this build knows.
+    package static let newest = ClusterVersion(9)
+
+    package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
+
+    package var description: String { "\(rawValue)" }
+}

@@ -1,0 +1,96 @@
+/// Why a metadata call did not do what was asked. "Not there" and "could not read" are different codes.
+package struct EngineError: Error, Sendable, Equatable, CustomStringConvertible {
+    package enum Code: Sendable, Equatable, Hashable {
+        case noSuchBucket
+        /// Another owner has a bucket of that name.
+        case bucketAlreadyExists
+        case bucketAlreadyOwnedByYou
+        case bucketNotEmpty
+        case noSuchKey
+        case noSuchVersion
+        /// The version asked for, or the newest one, is a delete marker. See `deleteMarker` on the error.
+        case deleteMarker
+        case noSuchUpload
+        case accessDenied
+        /// The caller's right was decided by documents or access records that have changed since: it has to be decided again.
+        case accessChanged
+        case preconditionFailed
+        /// The token of an earlier request comes with another one.
+        case idempotencyMismatch
+        /// Changes that were asked for are not kept any more.
+        case changesExpired
+        /// The state was replaced by another one since the position that was named.
+        case historyChanged
+        /// What a bucket held at that moment cannot be told. `lastModifiedMilliseconds`: from when on it can.
+        case pastUnknown
+        /// Another change of the same transaction was refused.
+        case rolledBack
+        /// A part named in a completion is missing or its ETag or checksum differs.
+        case invalidPart
+        case invalidPartOrder
+        /// A part other than the last is under 5 MiB.
+        case entityTooSmall
+        /// A checksum given with a completion does not match what the parts add up to.
+        case checksumMismatch
+        case invalidArgument
+        case keyTooLong
+        case invalidKey
+        /// The request is beyond a limit of the service (parts, metadata size).
+        case limitExceeded
+        /// The stored bytes are damaged or could not be read. Never reported as absence.
+        case corruption
+        case ioError
+        /// The disk is full; nothing was stored.
+        case noSpace
+        /// The engine is stopping or its store has failed; nothing was stored.
+        case unavailable
+        /// The reply was lost: the write may or may not have happened.
+        case unknownOutcome
+        /// A read could not be served within the staleness or time that it allows.
+        case staleRead
+        /// No quorum has answered in time; nothing was changed.
+        case timeout
+        /// No quorum has answered in time: the write may or may not have happened, or may still.
+        case unknownTimeout
+        /// This engine cannot do it.
+        case notImplemented
+    }
+
+    package var code: Code
+    /// For the operator and, where it is safe, the client. Never a user's data. The detail of a refusal by the state machine is
+    /// replicated state, so rewording it needs a new cluster version (docs/formats/refusal-details.txt).
+    package var detail: String
+    /// With `.noSuchKey` or `.deleteMarker`: the delete marker that hides the object, where there is one.
+    package var deleteMarker: ObjectVersionID?
+    /// With `.deleteMarker`, `.noSuchKey`: when that marker was written (milliseconds UTC). See `.pastUnknown`, too.
+    package var lastModifiedMilliseconds: UInt64?
+
+    /// It is not known whether the write was made.
+    package var isOutcomeUnknown: Bool { code == .unknownOutcome || code == .unknownTimeout }
+
+    package init(
+        _ code: Code, _ detail: String = "", deleteMarker: ObjectVersionID? = nil, lastModifiedMilliseconds: UInt64? = nil
+    ) {
+        self.code = code
+        self.detail = detail
+        self.deleteMarker = deleteMarker
+        self.lastModifiedMilliseconds = lastModifiedMilliseconds
+    }
+
+    package var description: String { detail.isEmpty ? "\(code)" : "\(code): \(detail)" }
+}
+
+extension EngineError {
+    /// The cluster has no common rules for the change yet.
+    package static let olderMembers = EngineError(.unavailable, "a member runs an older release, or is starting")
+
+    package static let rolledBack = EngineError(.rolledBack, "another change of the transaction was refused")
+
+    /// Of a prefix that a renaming was to empty.
+    package static let prefixHasOthers = EngineError(.preconditionFailed, "other objects have the prefix")
+
+    static let accessChanged = EngineError(.accessChanged, "policies or users were changed meanwhile")
+
+    /// The node was removed from its cluster: nothing that it holds may be shown any more.
+    package static let removedNode = EngineError(.unavailable, "this node was removed from the cluster")
+}

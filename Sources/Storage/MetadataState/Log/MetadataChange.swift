@@ -1,0 +1,112 @@
+package import BodyIdentity
+
+// The list of log operations. Each one has a file in `Operations`, a line in each of the four lists here, and a handler in
+// `MetadataStateMachine.perform`. No switch has a default, so the compiler finds a line that is missing.
+
+/// What kind of operation it is; the number is what the binary layout holds.
+package enum OperationType: UInt8, Sendable, CaseIterable {
+    case putObject = 1
+    case deleteObject = 2
+    case updateMetadata = 3
+    case batchOps = 4
+    case createBucket = 5
+    case deleteBucket = 6
+    case setBucketVersioning = 7
+    case createMultipartUpload = 8
+    case putPart = 9
+    case completeMultipartUpload = 10
+    case abortMultipartUpload = 11
+    case setObjectTagging = 12
+    case setBucketTagging = 13
+    case abandonBodies = 14
+    case setBucketDocument = 15
+    case changeAccess = 16
+    case createBucketWithDocuments = 17
+    case setObjectACL = 18
+    case transaction = 19
+    case checkObject = 20
+    case trimChanges = 21
+    case setCursor = 22
+    case renameObject = 23
+    case putPartWithCRC64 = 24
+    case swapBucketTagging = 25
+}
+
+/// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
+package indirect enum MetadataChange: Hashable, Sendable {
+    case putObject(PutObject)
+    case deleteObject(DeleteObject)
+    case renameObject(RenameObject)
+    case updateMetadata(UpdateObjectMetadata)
+    case createBucket(CreateBucket)
+    case deleteBucket(DeleteBucket)
+    case setBucketVersioning(SetBucketVersioning)
+    case createMultipartUpload(CreateMultipartUpload)
+    case putPart(PutPart)
+    case completeMultipartUpload(CompleteMultipartUpload)
+    case abortMultipartUpload(MultipartUploadReference)
+    case setObjectTagging(SetObjectTagging)
+    case setObjectACL(SetObjectACL)
+    case setBucketTagging(SetBucketTagging)
+    case setBucketDocument(SetBucketDocument)
+    case changeAccess(ChangeAccess)
+    case checkObject(CheckObject)
+    case trimChanges(CommitPosition)
+    case setCursor(SetCursor)
+    case abandonBodies([BodyID])
+}
+
+extension MetadataChange {
+    /// Hands the request to the visitor as its concrete type.
+    func accept<Visitor: RequestVisitor>(_ visitor: inout Visitor) -> Visitor.Answer {
+        switch self {
+        case .putObject(let request): visitor.visit(request)
+        case .deleteObject(let request): visitor.visit(request)
+        case .renameObject(let request): visitor.visit(request)
+        case .updateMetadata(let request): visitor.visit(request)
+        case .createBucket(let request): visitor.visit(request)
+        case .deleteBucket(let request): visitor.visit(request)
+        case .setBucketVersioning(let request): visitor.visit(request)
+        case .createMultipartUpload(let request): visitor.visit(request)
+        case .putPart(let request): visitor.visit(request)
+        case .completeMultipartUpload(let request): visitor.visit(request)
+        case .abortMultipartUpload(let upload): visitor.visit(AbortMultipartUpload(upload))
+        case .setObjectTagging(let request): visitor.visit(request)
+        case .setObjectACL(let request): visitor.visit(request)
+        case .setBucketTagging(let request): visitor.visit(request)
+        case .setBucketDocument(let request): visitor.visit(request)
+        case .changeAccess(let request): visitor.visit(request)
+        case .checkObject(let request): visitor.visit(request)
+        case .trimChanges(let position): visitor.visit(TrimChanges(before: position))
+        case .setCursor(let request): visitor.visit(request)
+        case .abandonBodies(let ids): visitor.visit(AbandonBodies(ids: ids))
+        }
+    }
+
+    /// Reads a change of the type `decoder.changeType`.
+    static func decode(from decoder: inout OperationDecoder) throws(DecodingError) -> MetadataChange {
+        switch decoder.changeType {
+        case .putObject: try PutObject(from: &decoder).change
+        case .deleteObject: try DeleteObject(from: &decoder).change
+        case .renameObject: try RenameObject(from: &decoder).change
+        case .updateMetadata: try UpdateObjectMetadata(from: &decoder).change
+        case .createBucket, .createBucketWithDocuments: try CreateBucket(from: &decoder).change
+        case .deleteBucket: try DeleteBucket(from: &decoder).change
+        case .setBucketVersioning: try SetBucketVersioning(from: &decoder).change
+        case .createMultipartUpload: try CreateMultipartUpload(from: &decoder).change
+        case .putPart, .putPartWithCRC64: try PutPart(from: &decoder).change
+        case .completeMultipartUpload: try CompleteMultipartUpload(from: &decoder).change
+        case .abortMultipartUpload: try AbortMultipartUpload(from: &decoder).change
+        case .setObjectTagging: try SetObjectTagging(from: &decoder).change
+        case .setObjectACL: try SetObjectACL(from: &decoder).change
+        case .setBucketTagging, .swapBucketTagging: try SetBucketTagging(from: &decoder).change
+        case .setBucketDocument: try SetBucketDocument(from: &decoder).change
+        case .changeAccess: try ChangeAccess(from: &decoder).change
+        case .checkObject: try CheckObject(from: &decoder).change
+        case .trimChanges: try TrimChanges(from: &decoder).change
+        case .setCursor: try SetCursor(from: &decoder).change
+        case .abandonBodies: try AbandonBodies(from: &decoder).change
+        case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
+        }
+    }
+}

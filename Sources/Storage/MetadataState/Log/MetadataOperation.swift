@@ -1,0 +1,92 @@
+/// The unit of replication: one write as it goes through the log, and as `MetadataStateMachine` applies it, once, on each replica.
+///
+/// Everything that the result depends on is in it or in the replicated state: replicas that apply the same operations in the
+/// same order hold the same bytes. docs/formats/operation.md has its layout.
+package struct MetadataOperation: Hashable, Sendable {
+    /// At most so many changes in one `batchOps`: what a DeleteObjects request may hold.
+    package static let batchCountMax = 1000
+
+    /// Ascending for its proposer. It names the operation in results and logs; `apply` does not depend on it.
+    package var opID: UInt64
+    /// Milliseconds UTC, taken once by the proposer, so that each replica writes the same times.
+    package var timestamp: UInt64
+    package var payload: Payload
+    /// The nodes that hold the stored body that the payload names, as its proposer knows; ascending. Empty where it names none, and on a
+    /// single node.
+    package var bodyHolders: [UInt64] = []
+    /// For the change feed. `nil`: the owner of the bucket asked for it, and an object was put in the plain way.
+    package var cause: ChangeCause?
+
+    /// At most so many bytes of inline bodies in one `transaction`. An entry of the log has 8 MiB, with keys and attributes.
+    package static let transactionByteCountMax = 7 << 20
+
+    /// What an operation does: one change, or several in order.
+    package enum Payload: Hashable, Sendable {
+        case change(MetadataChange)
+        /// Each of them may fail without stopping the others.
+        case batchOps([MetadataChange])
+        /// All of them are made or none. Each sees what those before it did.
+        case transaction([MetadataChange])
+    }
+
+    package init(opID: UInt64, timestamp: UInt64, payload: Payload) {
+        self.opID = opID
+        self.timestamp = timestamp
+        self.payload = payload
+    }
+
+    package init(opID: UInt64, timestamp: UInt64, change: MetadataChange) {
+        self.init(opID: opID, timestamp: timestamp, payload: .change(change))
+    }
+
+    package var opType: OperationType {
+        switch payload {
+        case .change(let change): change.opType
+        case .batchOps: .batchOps
+        case .transaction: .transaction
+        }
+    }
+}
+
+extension MetadataOperation.Payload {
+    /// As the request says: all changes of an operation have the same, but for those of a bucket whose owner asked, which have none.
+    package var cause: ChangeCause? {
+        switch self {
+        case .change(let change): change.bucket?.cause
+        case .batchOps(let changes), .transaction(let changes): changes.lazy.compactMap { $0.bucket?.cause }.first
+        }
+    }
+
+    /// A record of one of its changes is to name a stored body.
+    package var namesBody: Bool {
+        switch self {
+        case .change(let change): change.storedBody != nil
+        case .batchOps(let changes), .transaction(let changes): changes.contains { $0.storedBody != nil }
+        }
+    }
+
+    /// It must not be proposed below this cluster version, because a member with an older build could not apply it.
+    package var neededVersion: ClusterVersion {
+        switch self {
+        case .change(let change): change.traits.neededVersion
+        case .batchOps(let changes): changes.reduce(.first) { max($0, $1.traits.neededVersion) }
+        case .transaction(let changes): changes.reduce(.changeFeed) { max($0, $1.traits.neededVersion) }
+        }
+    }
+
+    /// Takes nothing but what a delete marker or a log record needs.
+    package var onlyRemoves: Bool {
+        switch self {
+        case .change(let change): change.traits.onlyRemoves
+        case .batchOps(let changes), .transaction(let changes): changes.allSatisfy(\.traits.onlyRemoves)
+        }
+    }
+
+    /// For bounding queues and batches, and what to allocate for an operation: bodies and a guess for the rest.
+    package var approximateByteCount: Int {
+        switch self {
+        case .change(let change): change.traits.approximateByteCount
+        case .batchOps(let changes), .transaction(let changes): changes.reduce(0) { $0 + $1.traits.approximateByteCount }
+        }
+    }
+}

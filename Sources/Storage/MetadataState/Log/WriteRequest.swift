@@ -1,0 +1,120 @@
+package import BodyIdentity
+import NIOCore
+
+/// A request that `ObjectEngine.write` takes.
+package protocol WriteRequest: Sendable {
+    associatedtype Reply: Sendable
+
+    var change: MetadataChange { get }
+    /// Unwraps the state machine's reply to `change`.
+    static func unwrap(_ reply: MetadataReply) -> Reply
+}
+
+extension WriteRequest where Reply == Void {
+    package static func unwrap(_ reply: MetadataReply) {}
+}
+
+extension WriteRequest where Reply == PutObjectResult {
+    package static func unwrap(_ reply: MetadataReply) -> PutObjectResult {
+        guard case .put(let result) = reply else { preconditionFailure("a put was answered as something else") }
+        return result
+    }
+}
+
+/// What the log and the engines need to know about a request. A requirement has a default only if that default is always safe.
+protocol LoggedRequest: WriteRequest {
+    var traits: OperationTraits { get }
+    /// The existing bucket that it applies to, if any.
+    var targetBucket: BucketReference? { get }
+    /// The keys of the objects that it reads or changes. A bucket that is being migrated copies them from its source first.
+    var objectKeys: [ObjectKey] { get }
+    /// The reply in a bucket without versioning, if it is known before the request is applied. Only then may a write be eventual.
+    var predictedReply: MetadataReply? { get }
+
+    /// Writes the layout of docs/formats/operation.md.
+    func encode(to encoder: inout OperationEncoder)
+    init(from decoder: inout OperationDecoder) throws(DecodingError)
+}
+
+extension LoggedRequest {
+    var predictedReply: MetadataReply? { nil }
+}
+
+struct OperationTraits {
+    let type: OperationType
+    private(set) var neededVersion: ClusterVersion
+    private(set) var storedBody: StoredBody?
+    private(set) var inlineByteCount = 0
+    let approximateByteCount: Int
+    let onlyRemoves: Bool
+    let positionCount: UInt32
+
+    /// - Parameters:
+    ///   - neededVersion: the first cluster version whose members can apply the request. Older members would stop on it.
+    ///   - body: the body that the request brings along, which may raise the needed version.
+    ///   - extraByteCount: the size of the other fields that can be large.
+    ///   - onlyRemoves: whether it is still accepted when the disk is nearly full.
+    ///   - positionCount: the places that it takes in the order of all changes. A rename makes one object and removes another.
+    @inline(__always)
+    init(
+        _ type: OperationType, needs neededVersion: ClusterVersion, body: VersionBody?, extraByteCount: Int,
+        onlyRemoves: Bool = false, positionCount: UInt32 = 1
+    ) {
+        (self.type, self.neededVersion, self.onlyRemoves, self.positionCount) = (
+            type, neededVersion, onlyRemoves, positionCount
+        )
+        switch body {
+        case nil: break
+        case .inline(let bytes)?: inlineByteCount = bytes.readableBytes
+        case .stored(let stored)?: storedBody = stored
+        case .external(let description, _)?:
+            inlineByteCount = description.readableBytes
+            self.neededVersion = max(neededVersion, .changeFeed)
+        }
+        approximateByteCount = 512 + inlineByteCount + extraByteCount
+    }
+}
+
+extension ClusterVersion {
+    static func needed(for algorithm: ChecksumAlgorithm?) -> ClusterVersion {
+        algorithm?.needsMoreChecksums == true ? .moreChecksums : .first
+    }
+}
+
+/// Takes the place of a generic closure, which Swift lacks. Passing `any LoggedRequest` would copy most requests to the heap.
+protocol RequestVisitor {
+    associatedtype Answer
+
+    mutating func visit(_ request: some LoggedRequest) -> Answer
+}
+
+/// The properties of a change are those of its request.
+extension MetadataChange {
+    var traits: OperationTraits { ask(Traits()) }
+    package var bucket: BucketReference? { ask(TargetBucket()) }
+    package var objectKeys: [ObjectKey] { ask(ObjectKeys()) }
+    package var predictedReply: MetadataReply? { ask(PredictedReply()) }
+
+    package var opType: OperationType { traits.type }
+    package var storedBody: StoredBody? { traits.storedBody }
+    package var inlineByteCount: Int { traits.inlineByteCount }
+    package var positionCount: UInt32 { traits.positionCount }
+
+    private func ask<Visitor: RequestVisitor>(_ visitor: consuming Visitor) -> Visitor.Answer { accept(&visitor) }
+
+    private struct Traits: RequestVisitor {
+        func visit(_ request: some LoggedRequest) -> OperationTraits { request.traits }
+    }
+
+    private struct TargetBucket: RequestVisitor {
+        func visit(_ request: some LoggedRequest) -> BucketReference? { request.targetBucket }
+    }
+
+    private struct ObjectKeys: RequestVisitor {
+        func visit(_ request: some LoggedRequest) -> [ObjectKey] { request.objectKeys }
+    }
+
+    private struct PredictedReply: RequestVisitor {
+        func visit(_ request: some LoggedRequest) -> MetadataReply? { request.predictedReply }
+    }
+}

@@ -1,0 +1,21 @@
+/// Makes the change feed forget the changes before a position.
+package struct TrimChanges: Sendable {
+    let position: CommitPosition
+
+    package init(before position: CommitPosition) { self.position = position }
+}
+
+extension TrimChanges: LoggedRequest {
+    package typealias Reply = Void
+
+    package var change: MetadataChange { .trimChanges(position) }
+    var targetBucket: BucketReference? { nil }
+    var objectKeys: [ObjectKey] { [] }
+    var traits: OperationTraits {
+        OperationTraits(.trimChanges, needs: .changeFeed, body: nil, extraByteCount: 0, onlyRemoves: true)
+    }
+
+    func encode(to encoder: inout OperationEncoder) { encoder.write(position) }
+
+    init(from decoder: inout OperationDecoder) throws(DecodingError) { position = try decoder.readPosition() }
+}

@@ -1,0 +1,83 @@
+package import KeyValueStore
+package import NIOCore
+
+/// One view, read at one tier.
+package struct EngineReader {
+    package let view: EngineView
+    package let metadata: MetadataReader<RocksDBSnapshot>
+
+    package init(_ view: EngineView, tier: ReadTier) {
+        self.view = view
+        metadata = MetadataReader(view.snapshot, tier: tier)
+    }
+
+    /// - Throws: `.noSuchBucket`, `.accessDenied`, `.accessChanged`.
+    package func bucket(_ reference: BucketReference) throws(MetadataReadError) -> BucketRecord {
+        try view.buckets.bucket(reference, access: view.access.version, metadata)
+    }
+
+    package func bucket(named name: String) throws(MetadataReadError) -> BucketRecord? {
+        try view.buckets.record(named: name, metadata)
+    }
+
+    package func info(of request: GetObject) throws(MetadataReadError) -> ObjectInfo {
+        let bucket = try bucket(request.bucket)
+        let version = try version(request, in: bucket)
+        return metadata.info(version, manifest: try metadata.manifest(of: version), in: bucket)
+    }
+
+    package func object(_ request: GetObject) throws(MetadataReadError) -> (info: ObjectInfo, content: ObjectContent) {
+        let bucket = try bucket(request.bucket)
+        let version = try version(request, in: bucket)
+        let manifest = try metadata.manifest(of: version)
+        let content = try metadata.content(of: version, manifest: manifest)
+        return (metadata.info(version, manifest: manifest, in: bucket), content)
+    }
+
+    private func version(_ request: GetObject, in bucket: BucketRecord) throws(MetadataReadError) -> FoundVersion {
+        let version = try metadata.version(of: request.key, id: request.versionID, in: bucket)
+        // A version with an id is the one that was found for the moment, whatever its date.
+        if case .version? = request.versionID { return version }
+        if let moment = request.moment, !moment.includes(version.position, version.record.modifiedMilliseconds) {
+            throw .replacedNullVersion
+        }
+        return version
+    }
+}
+
+extension EngineView {
+    /// - Returns: nil where the disk has to be asked.
+    @inline(__always)
+    package func readFromMemory<Value>(
+        _ body: (EngineReader) throws(MetadataReadError) -> Value
+    ) throws(EngineError) -> Value? {
+        do throws(MetadataReadError) {
+            return try body(EngineReader(self, tier: .memory))
+        } catch {
+            switch error {
+            case .needsDisk: return nil
+            case .failed(let error): throw error
+            }
+        }
+    }
+
+    package func objectAtHand(_ request: GetObject) throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer)? {
+        let found = try readFromMemory { reader throws(MetadataReadError) -> (info: ObjectInfo, bytes: ByteBuffer)? in
+            let (info, content) = try reader.object(request)
+            guard let bytes = content.inlineBytes else { return nil }
+            return (info, bytes)
+        }
+        guard case let found?? = consume found else { return nil }
+        return found
+    }
+}
+
+extension MetadataReadError {
+    /// As it is where the disk was allowed.
+    package var onDisk: EngineError {
+        switch self {
+        case .failed(let error): error
+        case .needsDisk: EngineError(.ioError, "the store could not complete a read even with disk access allowed")
+        }
+    }
+}

@@ -1,0 +1,201 @@
+/// How a change came about, as far as the change itself does not say it.
+package struct ChangeCause: Hashable, Sendable {
+    /// What made an object's new version.
+    package enum Means: UInt8, Sendable, CaseIterable {
+        case put = 0
+        /// By a form.
+        case post = 1
+        case copy = 2
+        case multipartUpload = 3
+    }
+
+    /// Who asked for it: the id of a user or a role's session, or an account's canonical id.
+    package var actor: String
+    package var means: Means
+
+    package init(actor: String, means: Means = .put) {
+        self.actor = actor
+        self.means = means
+    }
+}
+
+/// A change that was made, as the change feed keeps it: one for each change of an operation that did something.
+///
+/// Like inline bytes it is no part of the state digest, because changes go without being read (`MetadataChange.trimChanges`).
+package struct ChangeRecord: Hashable, Sendable {
+    package static let layoutVersion: UInt8 = 1
+
+    package enum Kind: UInt8, Sendable, CaseIterable {
+        case objectCreated = 1
+        /// For good: a version that was named, or the object of a bucket without versioning.
+        case objectDeleted = 2
+        case deleteMarkerCreated = 3
+        case tagsChanged = 4
+        case accessControlListChanged = 5
+        /// What is said of the object's bytes, and not the bytes.
+        case metadataChanged = 6
+        case bucketCreated = 7
+        case bucketDeleted = 8
+        /// Its versioning, its tags or a document.
+        case bucketChanged = 9
+    }
+
+    package var kind: Kind
+    /// Milliseconds UTC.
+    package var timestamp: UInt64
+    /// Of all records before this one in its history.
+    package var precedingByteCount: UInt64
+    package var cause: ChangeCause
+    package var bucket: String
+    /// Tells the bucket from an earlier or later one of its name, which may be another account's.
+    package var bucketID: BucketID
+    /// Empty: the change is one of the bucket.
+    package var key: [UInt8]
+    /// Nil: of a bucket.
+    package var versionID: ObjectVersionID?
+    package var size: UInt64
+    package var etag: EntityTag
+    package var tags: [ResourceTag]
+
+    package init(
+        _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, bucketID: BucketID,
+        key: [UInt8] = [],
+        versionID: ObjectVersionID? = nil, size: UInt64 = 0, etag: EntityTag = EntityTag(high: 0, low: 0),
+        tags: [ResourceTag] = []
+    ) {
+        self.kind = kind
+        self.timestamp = timestamp
+        self.precedingByteCount = precedingByteCount
+        self.cause = cause
+        self.bucket = bucket
+        self.bucketID = bucketID
+        self.key = key
+        self.versionID = versionID
+        self.size = size
+        self.etag = etag
+        self.tags = tags
+    }
+
+    /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
+    private static let fixedByteCountMax = 53 + (1 + KeySchema.positionByteCount) + 3 * 2
+
+    package func encode() -> [UInt8] {
+        let byteCountMax =
+            Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
+            + (tags.isEmpty ? 0 : tags.encodedByteCount)
+        return [UInt8](byteCountMax: byteCountMax) { bytes in
+            bytes.append(Self.layoutVersion)
+            bytes.append(kind.rawValue)
+            bytes.append(cause.means.rawValue)
+            bytes.appendLittleEndian(timestamp)
+            bytes.appendLittleEndian(precedingByteCount)
+            bytes.appendLittleEndian(bucketID.value)
+            bytes.appendLittleEndian(size)
+            bytes.appendLittleEndian(etag.high)
+            bytes.appendLittleEndian(etag.low)
+            bytes.appendLittleEndian(etag.partCount)
+            switch versionID {
+            case nil: bytes.append(0)
+            case .null?: bytes.append(1)
+            case .version(let position)?:
+                bytes.append(2)
+                bytes.appendLittleEndian(position.index)
+                bytes.appendLittleEndian(position.offset)
+            }
+            bytes.appendString(bucket)
+            bytes.appendLittleEndian(UInt16(key.count))
+            bytes.append(copying: key.span)
+            bytes.appendString(cause.actor)
+            if !tags.isEmpty { tags.appendRecord(to: &bytes) }
+        }
+    }
+
+    package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {
+        var reader = RecordReader("ChangeRecord")
+        try reader.readLayoutVersion(layoutVersion, bytes)
+        guard let kind = Kind(rawValue: try reader.readUInt8(bytes)),
+            let means = ChangeCause.Means(rawValue: try reader.readUInt8(bytes))
+        else { throw RecordDamage("ChangeRecord", "its kind is unknown") }
+        let timestamp = try reader.readUInt64(bytes)
+        let preceding = try reader.readUInt64(bytes)
+        let bucketID = BucketID(try reader.readUInt64(bytes))
+        let size = try reader.readUInt64(bytes)
+        let etag = EntityTag(
+            high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes), partCount: try reader.readUInt16(bytes))
+        var versionID: ObjectVersionID?
+        switch try reader.readUInt8(bytes) {
+        case 0: break
+        case 1: versionID = .null
+        case 2:
+            versionID = .version(
+                CommitPosition(index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes)))
+        default: throw RecordDamage("ChangeRecord", "its version id is of an unknown kind")
+        }
+        let bucket = try reader.readString(bytes)
+        let key = try reader.readBytes(Int(try reader.readUInt16(bytes)), bytes)
+        let actor = try reader.readString(bytes)
+        let tags: [ResourceTag] = reader.offset < bytes.byteCount ? try .readRecord(&reader, bytes) : []
+        try reader.expectEnd(bytes)
+        return ChangeRecord(
+            kind, timestamp: timestamp, precedingByteCount: preceding, cause: ChangeCause(actor: actor, means: means),
+            bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags)
+    }
+}
+
+/// The value of "changes": what the change feed still has. Where there is none, changes are not kept.
+package struct ChangeHistory: Hashable, Sendable {
+    package static let layoutVersion: UInt8 = 1
+
+    /// Another one after the state was replaced by a backup's, or belongs to another cluster: positions mean something else then.
+    /// 0: there has been no change yet.
+    package private(set) var id: UInt64
+    /// All changes since then were kept, whether they still are or not.
+    package let beginning: CommitPosition
+    /// The first change that is kept can stand here.
+    package var start: CommitPosition
+    /// Of all records up to the last removal, for when none is left to tell.
+    var byteCount: UInt64
+
+    init(from index: UInt64) {
+        let beginning = CommitPosition(index: index, offset: 0)
+        self.init(id: 0, beginning: beginning, start: beginning, byteCount: 0)
+    }
+
+    /// - Parameter milliseconds: when the first change is made, UTC.
+    mutating func takeID(milliseconds: UInt64) {
+        // Equal on all replicas. Two clusters hardly begin in the same millisecond.
+        id = milliseconds << 1 | 1
+    }
+
+    private init(id: UInt64, beginning: CommitPosition, start: CommitPosition, byteCount: UInt64) {
+        self.id = id
+        self.beginning = beginning
+        self.start = start
+        self.byteCount = byteCount
+    }
+
+    /// When its first change was made, UTC.
+    package var firstMilliseconds: UInt64? { id == 0 ? nil : id >> 1 }
+
+    package func encode() -> [UInt8] {
+        var bytes = [Self.layoutVersion]
+        bytes.appendLittleEndian(id)
+        bytes.appendLittleEndian(beginning.index)
+        bytes.appendLittleEndian(beginning.offset)
+        bytes.appendLittleEndian(start.index)
+        bytes.appendLittleEndian(start.offset)
+        bytes.appendLittleEndian(byteCount)
+        return bytes
+    }
+
+    package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeHistory {
+        var reader = RecordReader("ChangeHistory")
+        try reader.readLayoutVersion(layoutVersion, bytes)
+        let id = try reader.readUInt64(bytes)
+        let beginning = CommitPosition(index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes))
+        let start = CommitPosition(index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes))
+        let byteCount = try reader.readUInt64(bytes)
+        try reader.expectEnd(bytes)
+        return ChangeHistory(id: id, beginning: beginning, start: start, byteCount: byteCount)
+    }
+}

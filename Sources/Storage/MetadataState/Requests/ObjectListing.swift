@@ -1,0 +1,71 @@
+package struct ListObjects: Hashable, Sendable {
+    package var bucket: BucketReference
+    package var prefix: [UInt8]
+    /// Empty: none.
+    package var delimiter: [UInt8]
+    /// Keys and common prefixes strictly after this (V1 `marker`, V2 `start-after`, or decoded from a token). A value that
+    /// ends a common prefix, as V1 clients send back, skips that whole folder.
+    package var startAfter: [UInt8]
+    /// 0…1000; keys and common prefixes count alike. 0 gives an empty page that is not truncated.
+    package var maxKeys: Int
+    /// The bucket as it was then; `nil`: as it is.
+    package var moment: Moment?
+    package var read: ReadOptions
+
+    package init(
+        bucket: BucketReference, prefix: [UInt8] = [], delimiter: [UInt8] = [], startAfter: [UInt8] = [],
+        maxKeys: Int = 1000, moment: Moment? = nil, read: ReadOptions = .linearizable
+    ) {
+        self.bucket = bucket
+        self.prefix = prefix
+        self.delimiter = delimiter
+        self.startAfter = startAfter
+        self.maxKeys = maxKeys
+        self.moment = moment
+        self.read = read
+    }
+}
+
+/// A key of a listing, with what S3 shows of it.
+package struct ListedObject: Hashable, Sendable {
+    package var key: ObjectKey
+    package var etag: EntityTag
+    package var size: UInt64
+    package var lastModifiedMilliseconds: UInt64
+    /// `nil` is `STANDARD`.
+    package var storageClass: String?
+    package var owner: Owner
+    package var checksumAlgorithm: ChecksumAlgorithm?
+    package var checksumKind: ObjectChecksum.Kind?
+
+    package init(
+        key: ObjectKey, etag: EntityTag, size: UInt64, lastModifiedMilliseconds: UInt64, storageClass: String?,
+        owner: Owner, checksumAlgorithm: ChecksumAlgorithm?, checksumKind: ObjectChecksum.Kind?
+    ) {
+        self.key = key
+        self.etag = etag
+        self.size = size
+        self.lastModifiedMilliseconds = lastModifiedMilliseconds
+        self.storageClass = storageClass
+        self.owner = owner
+        self.checksumAlgorithm = checksumAlgorithm
+        self.checksumKind = checksumKind
+    }
+}
+
+package struct ListObjectsPage: Hashable, Sendable {
+    /// In key order.
+    package var objects = ListedObjects()
+    /// In order; each ends with the delimiter.
+    package var commonPrefixes: [[UInt8]]
+    /// More follow: the last key or common prefix of this page, to be given back as `startAfter`. `nil`: this was the last page.
+    package var nextStartAfter: [UInt8]?
+    /// Of a past state: keys of which it cannot be told whether they were there. They count like the others.
+    package var unknownKeys: [ObjectKey] = []
+
+    package init(objects: [ListedObject], commonPrefixes: [[UInt8]], nextStartAfter: [UInt8]?) {
+        for object in objects { self.objects.append(object) }
+        self.commonPrefixes = commonPrefixes
+        self.nextStartAfter = nextStartAfter
+    }
+}

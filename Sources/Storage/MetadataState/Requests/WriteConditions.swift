@@ -1,0 +1,50 @@
+/// An ETag in a condition: `*`, or a tag.
+package enum ETagMatch: Hashable, Sendable {
+    case any
+    case tag(EntityTag)
+    /// A syntactically valid tag that none of ours can equal.
+    case foreign
+}
+
+/// Conditions on a write, decided inside `apply` against the key's newest version (a delete marker counts as no object).
+package struct WriteConditions: Hashable, Sendable {
+    /// The object must exist and have one of these tags. Empty: no condition. No object: `.noSuchKey`.
+    package var ifMatch: [ETagMatch]
+    /// The object must not exist (`*`) or have none of these tags. Empty: no condition.
+    package var ifNoneMatch: [ETagMatch]
+    /// DeleteObject's `x-amz-if-match-last-modified-time` (milliseconds UTC; compared in whole seconds).
+    package var ifMatchLastModifiedMilliseconds: UInt64?
+    /// DeleteObject's `x-amz-if-match-size`.
+    package var ifMatchSize: UInt64?
+
+    package init(
+        ifMatch: [ETagMatch] = [], ifNoneMatch: [ETagMatch] = [], ifMatchLastModifiedMilliseconds: UInt64? = nil,
+        ifMatchSize: UInt64? = nil
+    ) {
+        self.ifMatch = ifMatch
+        self.ifNoneMatch = ifNoneMatch
+        self.ifMatchLastModifiedMilliseconds = ifMatchLastModifiedMilliseconds
+        self.ifMatchSize = ifMatchSize
+    }
+
+    package var isEmpty: Bool {
+        ifMatch.isEmpty && ifNoneMatch.isEmpty && ifMatchLastModifiedMilliseconds == nil && ifMatchSize == nil
+    }
+}
+
+/// By what a request is known when it comes again.
+package struct IdempotencyToken: Hashable, Sendable {
+    package static let byteCount = 24
+
+    /// 128 bits that only this client's request has.
+    package var high: UInt64
+    package var low: UInt64
+    /// A hash of what was asked for: with another one the token is used for another request.
+    package var parameters: UInt64
+
+    package init(high: UInt64, low: UInt64, parameters: UInt64) {
+        self.high = high
+        self.low = low
+        self.parameters = parameters
+    }
+}

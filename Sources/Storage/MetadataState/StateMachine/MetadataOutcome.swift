@@ -1,0 +1,94 @@
+package import BodyIdentity
+
+/// What an applied operation answers its caller. A refusal (a failed precondition, a missing bucket) is an answer, not a failure:
+/// it is the same on each replica, and it left no writes.
+package enum MetadataOutcome: Sendable, Equatable {
+    case change(Result<MetadataReply, EngineError>)
+    /// One answer for each change of a `batchOps`, in their order.
+    case batch([Result<MetadataReply, EngineError>])
+}
+
+/// The answer to one change that was made.
+package enum MetadataReply: Sendable, Equatable {
+    /// Buckets created, deleted or changed; parts put; uploads aborted.
+    case done
+    /// An object put, completed or updated.
+    case put(PutObjectResult)
+    case deleted(DeleteObjectResult)
+    case uploadCreated(UploadID)
+}
+
+package struct PutObjectResult: Hashable, Sendable {
+    package var versionID: ObjectVersionID
+    package var etag: EntityTag
+    package var size: UInt64
+    package var lastModifiedMilliseconds: UInt64
+    package var checksum: ObjectChecksum?
+    package var bucketVersioning: BucketVersioning
+
+    package init(
+        versionID: ObjectVersionID, etag: EntityTag, size: UInt64, lastModifiedMilliseconds: UInt64, checksum: ObjectChecksum?,
+        bucketVersioning: BucketVersioning
+    ) {
+        self.versionID = versionID
+        self.etag = etag
+        self.size = size
+        self.lastModifiedMilliseconds = lastModifiedMilliseconds
+        self.checksum = checksum
+        self.bucketVersioning = bucketVersioning
+    }
+}
+
+/// Deleting what is not there succeeds, as S3 says.
+package struct DeleteObjectResult: Hashable, Sendable {
+    /// The version removed, or the delete marker made; `nil` in a bucket that was never versioned.
+    package var versionID: ObjectVersionID?
+    /// A delete marker was made, or the version removed was one.
+    package var isDeleteMarker: Bool
+
+    package init(versionID: ObjectVersionID?, isDeleteMarker: Bool) {
+        self.versionID = versionID
+        self.isDeleteMarker = isDeleteMarker
+    }
+}
+
+package enum TransactionOutcome: Sendable, Equatable {
+    /// One reply for each change.
+    case committed([MetadataReply])
+    /// Nothing was changed, because this change was refused.
+    case refused(at: Int, EngineError)
+}
+
+/// What must happen outside the store once the batch is committed, and only then.
+package struct ApplyEffects: Sendable, Equatable {
+    /// Stored bodies that nothing needs any more: those of versions and parts that went, and those named by refused changes.
+    /// If they are not deleted (a crash), the sweep at the next start finds them: `bodies` does not name them.
+    package var releasedBodies: [BodyID] = []
+    /// Stored bodies that something has begun to need.
+    package var referencedBodies: [StoredBody] = []
+    /// Buckets made, deleted or changed: what a cache outside has of them is stale.
+    package var changedBuckets: [String] = []
+    /// Nil: the access records are as before.
+    package var changedAccess: AccessUpdate?
+
+    package init() {}
+
+    package var isEmpty: Bool {
+        releasedBodies.isEmpty && referencedBodies.isEmpty && changedBuckets.isEmpty && changedAccess == nil
+    }
+}
+
+/// Why the making of a change stopped. Handlers throw it; `apply` turns a refusal into an outcome and a failure into its own error.
+enum ApplyStop: Error {
+    /// Decided before the first write of the change.
+    case refused(EngineError)
+    case failed(MetadataStoreFailure)
+
+    static func refused(_ code: EngineError.Code, _ detail: String = "") -> ApplyStop {
+        .refused(EngineError(code, detail))
+    }
+
+    static func damaged(_ record: String, _ reason: String) -> ApplyStop {
+        .failed(.damaged(RecordDamage(record, reason)))
+    }
+}

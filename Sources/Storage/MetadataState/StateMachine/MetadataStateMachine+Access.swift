@@ -1,0 +1,63 @@
+import KeyValueStore
+
+extension MetadataStateMachine {
+    /// Changes access records, if they are still those that the changes were made for.
+    mutating func changeAccess(
+        _ request: ChangeAccess, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        guard request.expected == access?.record.version else { throw .refused(EngineError.accessChanged) }
+        guard request.changes.count <= AccessLimits.changeCountMax,
+            Set(request.changes.map(\.key)).count == request.changes.count
+        else { throw .refused(.invalidArgument, "too many changes, or two of the same record") }
+        var old: [StateDigest?] = []
+        var byteCount = access?.record.byteCount ?? 0
+        for change in request.changes {
+            let keyByteCount = change.key.utf8.count
+            guard keyByteCount > 0, keyByteCount <= AccessLimits.keyByteCountMax,
+                change.value?.count ?? 0 <= AccessLimits.valueByteCountMax
+            else { throw .refused(.invalidArgument, "an access record is too long") }
+            let stored = try writer.read(KeySchema.access(change.key), in: KeySchema.system, AccessRecord.decode)
+            if let stored { byteCount -= UInt64(keyByteCount + stored.record.count) }
+            if let value = change.value { byteCount += UInt64(keyByteCount + value.count) }
+            old.append(stored?.contribution)
+        }
+        guard byteCount <= AccessLimits.byteCountMax || byteCount <= access?.record.byteCount ?? 0 else {
+            throw .refused(.limitExceeded, "there are too many users, keys and policies")
+        }
+
+        for (change, old) in zip(request.changes, old) {
+            let key = KeySchema.access(change.key)
+            if let value = change.value {
+                writer.put(AccessRecord.encode(value), for: key, in: KeySchema.system, replacing: old)
+            } else if let old {
+                writer.delete(key, in: KeySchema.system, removing: old)
+            }
+        }
+        let record = AccessStateRecord(version: context.position, byteCount: byteCount)
+        let contribution = writer.put(
+            record.encode(), for: KeySchema.accessState, in: KeySchema.system, replacing: access?.contribution)
+        access = Stored(record: record, contribution: contribution)
+        effects.changedAccess = AccessUpdate(
+            version: record.version, changes: (effects.changedAccess?.changes ?? []) + request.changes)
+        return .done
+    }
+}
+
+extension AccessRecords {
+    /// - Throws: what the store throws.
+    init<Reader: KeyValueReader>(_ reader: MetadataReader<Reader>) throws(MetadataReadError) {
+        self.init()
+        guard let state = try reader.record(KeySchema.accessState, in: KeySchema.system, AccessStateRecord.decode) else {
+            return
+        }
+        var changes: [AccessChange] = []
+        var cursor = try reader.cursor(in: KeySchema.system, from: KeySchema.access(""), to: KeySchema.pastAccess)
+        while cursor.isValid {
+            let key = String(decoding: cursor.copiedKey.dropFirst(KeySchema.accessPrefix.count), as: UTF8.self)
+            changes.append(AccessChange(key: key, value: try cursor.decodeValue(AccessRecord.decode)))
+            try cursor.step()
+        }
+        apply(AccessUpdate(version: state.version, changes: changes))
+    }
+}

@@ -1,0 +1,106 @@
+package import KeyValueStore
+
+/// What the state machine knows of the change feed between two changes.
+struct FeedState {
+    /// Nil: changes are not kept.
+    var history: ChangeHistory?
+    /// Of all records of the history, those included that have gone.
+    var byteCount: UInt64 = 0
+
+    init() {}
+
+    init(loading reader: some KeyValueReader) throws(MetadataStoreFailure) {
+        history = try StoredRecords.read(reader, KeySchema.changeHistory, in: KeySchema.system, ChangeHistory.decode)
+        guard let history else { return }
+        let last: Result<UInt64, RecordDamage>?
+        do throws(KeyValueStoreError) {
+            var cursor = try reader.makeCursor(
+                in: KeySchema.changes, from: KeySchema.firstChange, to: KeySchema.pastChanges, tier: .all)
+            try cursor.seekToLast()
+            last =
+                cursor.isValid
+                ? cursor.withValue { value in
+                    do throws(RecordDamage) {
+                        return .success(try ChangeRecord.decode(value).precedingByteCount + UInt64(value.byteCount))
+                    } catch { return .failure(error) }
+                } : nil
+        } catch { throw .store(error) }
+        switch last {
+        case .success(let end)?: byteCount = end
+        case .failure(let damage)?: throw .damaged(damage)
+        case nil: byteCount = history.byteCount
+        }
+    }
+}
+
+/// What the feed tells of a version.
+struct ChangedVersion {
+    var size: UInt64 = 0
+    var etag = EntityTag(high: 0, low: 0)
+    var tags: [ResourceTag] = []
+}
+
+extension ChangedVersion {
+    init(_ record: borrowing VersionRecord) { self.init(size: record.size, etag: record.etag, tags: record.attributes.tags) }
+}
+
+extension MetadataStateMachine {
+    /// Keeps what a change did, for those who follow the feed.
+    mutating func keep(
+        _ kind: ChangeRecord.Kind, of bucket: BucketView, _ context: ChangeContext, key: [UInt8] = [],
+        versionID: ObjectVersionID? = nil, version: ChangedVersion = ChangedVersion(), means: ChangeCause.Means? = nil,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) {
+        guard var history = feed.history else { return }
+        if history.id == 0 {
+            history.takeID(milliseconds: context.timestamp)
+            feed.history = history
+            writer.putUncounted(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
+        }
+        var cause = context.cause ?? ChangeCause(actor: bucket.owner)
+        if let means { cause.means = means }
+        let change = ChangeRecord(
+            kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
+            bucketID: bucket.id, key: key,
+            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags
+        ).encode()
+        feed.byteCount += UInt64(change.count)
+        writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)
+    }
+
+    /// Forgets the changes before a position, alike on all replicas.
+    mutating func trimChanges(
+        before position: CommitPosition, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> MetadataReply {
+        guard var history = feed.history, position > history.start else { return .done }
+        guard position <= context.position else {
+            throw .refused(.invalidArgument, "only changes that were made can be removed")
+        }
+        // Those of the batch in progress are not in the store yet: the next removal takes them.
+        writer.deleteChanges(before: position)
+        history.start = position
+        history.byteCount = feed.byteCount
+        feed.history = history
+        writer.putUncounted(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
+        return .done
+    }
+
+    /// Whether changes are kept.
+    package var hasChangeHistory: Bool { feed.history != nil }
+
+    /// Keeps all changes from an index on. Outside of operations.
+    package mutating func beginChangeHistory(from index: UInt64, in transaction: some KeyValueTransaction) {
+        precondition(feed.history == nil && index > appliedIndex, "a history begins once, with what is to come")
+        let history = ChangeHistory(from: index)
+        feed.history = history
+        transaction.put(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
+    }
+
+    /// Forgets all changes, and keeps none: positions mean something else from now on. Outside of operations.
+    package mutating func endChangeHistory(in transaction: some KeyValueTransaction) {
+        transaction.deleteRange(from: KeySchema.firstChange, to: KeySchema.pastChanges, in: KeySchema.changes)
+        transaction.delete(KeySchema.changeHistory, in: KeySchema.system)
+        feed = FeedState()
+    }
+}

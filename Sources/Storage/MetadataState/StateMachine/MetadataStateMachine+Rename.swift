@@ -1,0 +1,98 @@
+import KeyValueStore
+import NIOCore
+
+/// RenameObject: the newest version of one key becomes that of another. Stored bodies stay where they are; what names them changes.
+extension MetadataStateMachine {
+    /// Keys that are looked at to see whether a prefix is empty. Delete markers may hide as many as there are.
+    package static let emptiedKeyCountMax = 10 * MetadataOperation.batchCountMax
+
+    mutating func renameObject(
+        _ request: RenameObject, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        let bucket = try bucket(request.bucket, writer)
+        try refuse(RecordLimits.violation(request.owner))
+        let destination = try keyState(bucket, request.destination, writer)
+        if let token = request.token, let result = try repeated(token, destination, writer) { return .put(result) }
+        guard request.source != request.destination else {
+            throw .refused(.invalidArgument, "an object cannot be renamed to the key that it has")
+        }
+        let source = try keyState(bucket, request.source, writer)
+        guard let object = source.object else { throw .refused(Self.absence(source)) }
+        try refuse(request.sourceConditions.refusal(object))
+        // "No such key" is about the source.
+        if let refusal = request.conditions.refusal(destination.newest) { throw .refused(.preconditionFailed, refusal.detail) }
+        if !request.emptiedPrefix.isEmpty { try requireLast(request.source, of: request.emptiedPrefix, bucket, writer) }
+
+        guard var record = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode)?.record else {
+            throw .damaged("VersionRecord", "it cannot be read again")
+        }
+        let content = try content(of: object, context, writer)
+        record.flags.subtract([.isNull, .hasToken])
+        record.token = request.token
+        if request.token != nil { record.flags.insert(.hasToken) }
+        // A new version of a bucket with a past was not there before.
+        if bucket.versioning != .unversioned { record.modifiedMilliseconds = context.timestamp }
+        let versionID = try place(&record, content, over: destination, context, &writer, &effects)
+        _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
+        return .put(Self.result(record, versionID, bucket))
+    }
+
+    /// What the same request made when it came first.
+    private func repeated(
+        _ token: IdempotencyToken, _ destination: KeyState, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> PutObjectResult? {
+        guard let object = destination.object, object.head.flags.contains(.hasToken),
+            let record = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode)?.record,
+            let earlier = record.token, (earlier.high, earlier.low) == (token.high, token.low)
+        else { return nil }
+        guard earlier.parameters == token.parameters else { throw .refused(.idempotencyMismatch) }
+        return Self.result(record, record.flags.versionID(at: object.position), destination.bucket)
+    }
+
+    private func content(
+        of object: StoredVersion, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> NewContent {
+        var content = NewContent(sharesBodies: true)
+        if object.head.flags.contains(.hasInline) {
+            guard let bytes = try writer.readInline(object.key) else {
+                throw .damaged("VersionRecord", "its bytes are missing")
+            }
+            content.inlineBytes = .inline(ByteBuffer(bytes: bytes))
+        }
+        if object.head.flags.contains(.hasManifest) {
+            guard var manifest = try writer.read(object.key, in: KeySchema.manifests, ManifestRecord.decode)?.record else {
+                throw .damaged("ManifestRecord", "a multipart object has none")
+            }
+            // The upload became the other version, which may stay.
+            manifest.upload = UploadID(position: context.position)
+            content.manifest = manifest
+        }
+        return content
+    }
+
+    /// Refuses if there is another object whose key begins so: it was put after the objects were counted.
+    private func requireLast(
+        _ key: ObjectKey, of prefix: [UInt8], _ bucket: BucketView, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        var start = KeySchema.lowerBound(bucket.id, prefix: prefix)
+        let end = KeySchema.upperBound(bucket.id, prefix: prefix)
+        for _ in 0..<Self.emptiedKeyCountMax {
+            var found: (key: [UInt8], isObject: Bool)?
+            try writer.scan(KeySchema.objects, from: start, to: end, VersionRecordHead.decode) {
+                (key, stored) throws(ApplyStop) in
+                guard let objectKey = unsafe KeySchema.objectKey(in: key.span.bytes) else {
+                    throw .damaged("VersionRecord", "its key is malformed")
+                }
+                found = (objectKey, !stored.record.isDeleteMarker)
+                return false
+            }
+            guard let found else { return }
+            guard !found.isObject || found.key == key.bytes else {
+                throw .refused(.prefixHasOthers)
+            }
+            start = KeySchema.past(bucket.id, found.key)
+        }
+        throw .refused(.limitExceeded, "Too many deleted keys have the prefix.")
+    }
+}

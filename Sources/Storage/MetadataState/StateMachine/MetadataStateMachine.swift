@@ -1,0 +1,283 @@
+package import KeyValueStore
+
+/// Applies operations to the store: the one place where metadata changes, and the same on each replica.
+///
+/// Pure over a transaction: no clock, no randomness, no order of hashing, no I/O of its own. Ids and orders come from the position of
+/// the operation in the log, times from its proposer. One thread owns it (a value; copying it copies its caches).
+///
+/// A batch is any number of `apply` and `skip` in one transaction, then `finishBatch`, then the commit:
+///
+///     apply(op, at: 8) ─ apply(op, at: 9) ─ finishBatch ─ store.commit ─ effects, replies
+///                                               └ writes counters, bucket number, applied index and digest once
+///
+/// If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value:
+/// discard it, and load another one from the store.
+package struct MetadataStateMachine {
+    /// The index of the last operation applied, in this batch or before; 0: none.
+    package private(set) var appliedIndex: UInt64
+    /// The digest of the whole state. Complete between batches (`finishBatch` adds the counters).
+    package internal(set) var digest: StateDigest
+    package var applied: AppliedRecord { AppliedRecord(index: appliedIndex, digest: digest) }
+
+    var nextBucketID: BucketID
+    private var nextBucketContribution: StateDigest?
+    private var storedNextBucketID: BucketID
+    var bucketCache = BucketCache()
+    /// Nil: there never was an access record.
+    var access: Stored<AccessStateRecord>?
+    var feed: FeedState
+    private var hasFormat: Bool
+    private var hasFailed = false
+
+    /// - Throws: `.unsupportedSchema` for a store of another schema; `.damaged` where the records contradict one another.
+    package init(loading reader: some KeyValueReader) throws(MetadataStoreFailure) {
+        let format = try StoredRecords.read(reader, KeySchema.format, in: KeySchema.system, FormatRecord.decode)
+        let applied = try StoredRecords.read(reader, KeySchema.applied, in: KeySchema.system, AppliedRecord.decode)
+        let nextBucket = try StoredRecords.read(reader, KeySchema.nextBucketID, in: KeySchema.system, NextBucketRecord.decode)
+        let access = try StoredRecords.read(reader, KeySchema.accessState, in: KeySchema.system, AccessStateRecord.decode)
+        if let format, format.schemaVersion != KeySchema.schemaVersion { throw .unsupportedSchema(format.schemaVersion) }
+        guard (format == nil) == (applied == nil) else {
+            throw .damaged(RecordDamage("AppliedRecord", "of applied index and format only one is there"))
+        }
+        hasFormat = format != nil
+        appliedIndex = applied?.index ?? 0
+        digest = applied?.digest ?? .zero
+        self.access = access.map {
+            Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.accessState, $0.encode()))
+        }
+        feed = try FeedState(loading: reader)
+        nextBucketID = nextBucket?.id ?? BucketID(1)
+        storedNextBucketID = nextBucketID
+        nextBucketContribution = nextBucket.map {
+            RecordHash.contribution(KeySchema.system, KeySchema.nextBucketID, $0.encode())
+        }
+    }
+
+    /// Applies one operation within the transaction of the batch in progress.
+    ///
+    /// - Parameter index: its place in the log, greater than `appliedIndex`.
+    /// - Parameter effects: to be carried out after the commit; those of the operation are added.
+    /// - Throws: the batch is lost, and so is this value.
+    @specialized(where Transaction == RocksDBTransaction)
+    package mutating func apply<Transaction: KeyValueTransaction>(
+        _ operation: MetadataOperation, at index: UInt64, in transaction: Transaction, effects: inout ApplyEffects
+    ) throws(MetadataStoreFailure) -> MetadataOutcome {
+        precondition(!hasFailed, "a state machine that failed must be loaded anew")
+        precondition(index > appliedIndex, "an operation is applied once, and in order")
+        var writer = DigestingTransaction(transaction, digest: digest)
+        let outcome: MetadataOutcome
+        do throws(MetadataStoreFailure) {
+            switch operation.payload {
+            case .change(let change):
+                let context = ChangeContext(operation, index, 0)
+                outcome = .change(try make(change, context, &writer, &effects))
+            case .batchOps(let changes):
+                outcome = .batch(try make(changes, of: operation, at: index, &writer, &effects))
+            case .transaction(let changes):
+                outcome = .batch(try makeAll(changes, of: operation, at: index, transaction, &writer, &effects))
+            }
+        } catch {
+            hasFailed = true
+            throw error
+        }
+        digest = writer.digest
+        appliedIndex = index
+        return outcome
+    }
+
+    /// Passes an operation that is refused before it is looked at, alike on each replica. Its body will be named by nothing.
+    @specialized(where Transaction == RocksDBTransaction)
+    package mutating func refuse<Transaction: KeyValueTransaction>(
+        _ operation: MetadataOperation, at index: UInt64, _ refusal: EngineError, in transaction: Transaction,
+        effects: inout ApplyEffects
+    ) throws(MetadataStoreFailure) -> MetadataOutcome {
+        precondition(!hasFailed && index > appliedIndex, "an operation is refused once, and in order")
+        let writer = DigestingTransaction(transaction, digest: digest)
+        appliedIndex = index
+        do throws(ApplyStop) {
+            switch operation.payload {
+            case .change(let change):
+                try releaseBody(namedBy: change, writer, &effects)
+                return .change(.failure(refusal))
+            case .batchOps(let changes), .transaction(let changes):
+                for change in changes { try releaseBody(namedBy: change, writer, &effects) }
+                return .batch(changes.map { _ in .failure(refusal) })
+            }
+        } catch {
+            hasFailed = true
+            switch error {
+            case .failed(let failure): throw failure
+            case .refused: preconditionFailure("releasing a body is never refused")
+            }
+        }
+    }
+
+    /// Passes an entry of the log that is no operation.
+    package mutating func skip(to index: UInt64) {
+        precondition(!hasFailed && index > appliedIndex, "the log is applied in order")
+        appliedIndex = index
+    }
+
+    /// Writes what is written once a batch. The commit must follow.
+    @specialized(where Transaction == RocksDBTransaction)
+    package mutating func finishBatch<Transaction: KeyValueTransaction>(in transaction: Transaction) {
+        precondition(!hasFailed, "a state machine that failed must be loaded anew")
+        var writer = DigestingTransaction(transaction, digest: digest)
+        bucketCache.finishBatch { entry in
+            writer.put(
+                entry.counters.encode(), for: KeySchema.counters(entry.record.id), in: KeySchema.system,
+                replacing: entry.countersContribution)
+        }
+        if nextBucketID != storedNextBucketID {
+            nextBucketContribution = writer.put(
+                NextBucketRecord(id: nextBucketID).encode(), for: KeySchema.nextBucketID, in: KeySchema.system,
+                replacing: nextBucketContribution)
+            storedNextBucketID = nextBucketID
+        }
+        digest = writer.digest
+        // These two are no part of the state that the digest covers.
+        if !hasFormat {
+            transaction.put(
+                FormatRecord(schemaVersion: KeySchema.schemaVersion).encode(), for: KeySchema.format, in: KeySchema.system)
+            hasFormat = true
+        }
+        transaction.put(applied.encode(), for: KeySchema.applied, in: KeySchema.system)
+    }
+
+    // MARK: One change
+
+    private mutating func make(
+        _ changes: [MetadataChange], of operation: MetadataOperation, at index: UInt64,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(MetadataStoreFailure) -> [Result<MetadataReply, EngineError>] {
+        precondition(changes.count <= MetadataOperation.batchCountMax, "proposers bound their batches")
+        var results: [Result<MetadataReply, EngineError>] = []
+        results.reserveCapacity(changes.count)
+        var place: UInt32 = 0
+        for change in changes {
+            results.append(try make(change, ChangeContext(operation, index, place), &writer, &effects))
+            place += change.positionCount
+        }
+        return results
+    }
+
+    /// Makes all changes, or takes back those before the first that is refused: the others are answered with `.rolledBack` then.
+    private mutating func makeAll<Transaction: KeyValueTransaction>(
+        _ changes: [MetadataChange], of operation: MetadataOperation, at index: UInt64, _ transaction: Transaction,
+        _ writer: inout DigestingTransaction<Transaction>, _ effects: inout ApplyEffects
+    ) throws(MetadataStoreFailure) -> [Result<MetadataReply, EngineError>] {
+        precondition(changes.count <= MetadataOperation.batchCountMax, "proposers bound their batches")
+        let (before, written, savepoint, effectsBefore) = (self, writer, transaction.savepoint, effects)
+        var results: [Result<MetadataReply, EngineError>] = []
+        results.reserveCapacity(changes.count)
+        var place: UInt32 = 0
+        for (offset, change) in changes.enumerated() {
+            let result = try make(change, ChangeContext(operation, index, place), &writer, &effects)
+            place += change.positionCount
+            results.append(result)
+            guard case .failure = result else { continue }
+            transaction.rollBack(to: savepoint)
+            (self, writer, effects) = (before, written, effectsBefore)
+            do throws(ApplyStop) {
+                for change in changes { try releaseBody(namedBy: change, writer, &effects) }
+            } catch {
+                guard case .failed(let failure) = error else { preconditionFailure("releasing a body is never refused") }
+                throw failure
+            }
+            return changes.indices.map { $0 == offset ? result : .failure(.rolledBack) }
+        }
+        return results
+    }
+
+    private mutating func make(
+        _ change: MetadataChange, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(MetadataStoreFailure) -> Result<MetadataReply, EngineError> {
+        let writeCountBefore = writer.writeCount
+        do throws(ApplyStop) {
+            do throws(ApplyStop) {
+                return .success(try perform(change, context, &writer, &effects))
+            } catch {
+                guard case .refused(let refusal) = error else { throw error }
+                precondition(writer.writeCount == writeCountBefore, "a refusal is decided before the first write")
+                try releaseBody(namedBy: change, writer, &effects)
+                return .failure(refusal)
+            }
+        } catch {
+            switch error {
+            case .failed(let failure): throw failure
+            case .refused: preconditionFailure("releasing a body is never refused")
+            }
+        }
+    }
+
+    private mutating func perform(
+        _ change: MetadataChange, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        switch change {
+        case .putObject(let request): try putObject(request, context, &writer, &effects)
+        case .deleteObject(let request): try deleteObject(request, context, &writer, &effects)
+        case .renameObject(let request): try renameObject(request, context, &writer, &effects)
+        case .updateMetadata(let request): try updateMetadata(request, context, &writer)
+        case .createBucket(let request): try createBucket(request, context, &writer, &effects)
+        case .deleteBucket(let request): try deleteBucket(request, context, &writer, &effects)
+        case .setBucketVersioning(let request): try setBucketVersioning(request, context, &writer, &effects)
+        case .createMultipartUpload(let request): try createMultipartUpload(request, context, &writer)
+        case .putPart(let request): try putPart(request, context, &writer, &effects)
+        case .completeMultipartUpload(let request): try completeMultipartUpload(request, context, &writer, &effects)
+        case .abortMultipartUpload(let request): try abortMultipartUpload(request, &writer, &effects)
+        case .setObjectTagging(let request): try setObjectTagging(request, context, &writer)
+        case .setObjectACL(let request): try setObjectACL(request, context, &writer)
+        case .setBucketTagging(let request): try setBucketTagging(request, context, &writer)
+        case .setBucketDocument(let request): try setBucketDocument(request, context, &writer, &effects)
+        case .changeAccess(let request): try changeAccess(request, context, &writer, &effects)
+        case .checkObject(let request): try checkObject(request, writer)
+        case .trimChanges(let position): try trimChanges(before: position, context, &writer)
+        case .setCursor(let request): try setCursor(request, &writer)
+        case .abandonBodies(let ids): try abandonBodies(ids, context, &writer, &effects)
+        }
+    }
+}
+
+/// What a change takes from the operation that carries it.
+struct ChangeContext {
+    /// Its place in the order of all changes: the version id, upload id or order that it gives out.
+    private(set) var position: CommitPosition
+    /// Milliseconds UTC.
+    let timestamp: UInt64
+    let cause: ChangeCause?
+
+    /// For the second thing that a change does (`MetadataChange.positionCount`).
+    var next: ChangeContext {
+        var next = self
+        next.position = CommitPosition(index: position.index, offset: position.offset + 1)
+        return next
+    }
+
+    init(_ operation: MetadataOperation, _ index: UInt64, _ offset: UInt32) {
+        position = CommitPosition(index: index, offset: offset)
+        timestamp = operation.timestamp
+        cause = operation.cause
+    }
+}
+
+/// Reading records where there is no transaction.
+package enum StoredRecords {
+    package static func read<Record>(
+        _ reader: some KeyValueReader, _ key: [UInt8], in family: ColumnFamily, tier: ReadTier = .all,
+        _ decode: (RawSpan) throws(RecordDamage) -> Record
+    ) throws(MetadataStoreFailure) -> Record? {
+        let outcome: Result<Record, RecordDamage>?
+        do {
+            outcome = try reader.withValue(key, in: family, tier: tier) { value in
+                do throws(RecordDamage) { return .success(try decode(value)) } catch { return .failure(error) }
+            }
+        } catch { throw .store(error) }
+        switch outcome {
+        case nil: return nil
+        case .success(let record)?: return record
+        case .failure(let damage)?: throw .damaged(damage)
+        }
+    }
+}

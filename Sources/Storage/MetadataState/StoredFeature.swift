@@ -1,0 +1,14 @@
+/// Something new in a record or a document, which members that run an older release could not read.
+package enum StoredFeature: Sendable {
+    /// Checksums by MD5, SHA-512 and the XXHash family, and the CRC64NVME that a part keeps for its object (`PutPart.crc64`).
+    case moreChecksums
+    /// Condition keys, actions and spellings in policies that cluster version 8 refuses, and sessions of federated users.
+    case widerPolicies
+
+    package var neededVersion: ClusterVersion {
+        switch self {
+        case .moreChecksums: .moreChecksums
+        case .widerPolicies: .widerPolicies
+        }
+    }
+}

@@ -1,0 +1,65 @@
+import FileAccess
+
+/// Counts how often a store was opened, so that no id is ever used twice. The upper bits are drawn anew at each start: a directory that
+/// was wiped, or put back from a copy, would otherwise repeat ids, and its new bodies would overwrite the old ones on the other nodes.
+///
+///     0        8          16       20
+///     │ RFSMSTRT │ count (LE) │ CRC32C │
+package struct StartCounter {
+    package static let magic = Array("RFSMSTRT".utf8)
+    package static let byteCount = 20
+
+    /// Of the 48 bits that an id's origin has for it, so many count the starts, and wrap around.
+    static let startBitCount: UInt64 = 16
+
+    let layout: StoreLayout
+    let fileSystem: any FileSystem
+    /// The upper bits: random, except in tests.
+    let beginning: UInt32
+
+    /// Makes the store's directories, and the next count durable, which it returns.
+    func countStart() throws(ObjectDataStoreError) -> UInt64 {
+        try ObjectDataStoreError.files { () throws(FileSystemError) in try fileSystem.makeDirectories(layout.root) }
+        let next = UInt64(beginning) << Self.startBitCount | (try read() &+ 1) & (1 << Self.startBitCount - 1)
+        try ObjectDataStoreError.files { () throws(FileSystemError) in
+            try fileSystem.replaceFile(layout.start, in: layout.root, with: Self.encode(next))
+            try fileSystem.makeDirectories(layout.temporaryDirectory)
+        }
+        return next
+    }
+
+    /// The last start's count; 0 in a new store.
+    private func read() throws(ObjectDataStoreError) -> UInt64 {
+        let bytes: [UInt8]
+        do throws(FileSystemError) {
+            bytes = try fileSystem.readFile(layout.start, byteCountMax: Self.byteCount + 1)
+        } catch {
+            guard error.code == .notFound else { throw ObjectDataStoreError(error) }
+            try ensureEmpty()
+            return 0
+        }
+        guard bytes.count == Self.byteCount, bytes.starts(with: Self.magic),
+            bytes == Self.encode(bytes.uint64(at: Self.magic.count))
+        else { throw damaged("it is not a start counter, or its checksum is wrong") }
+        return bytes.uint64(at: Self.magic.count)
+    }
+
+    /// The counter is durable before the first directory is made, so a store without one that holds something has lost it.
+    private func ensureEmpty() throws(ObjectDataStoreError) {
+        let names = try ObjectDataStoreError.files { () throws(FileSystemError) in try fileSystem.list(layout.root) }
+        guard !names.contains(where: { $0 == "tmp" || StoreLayout.isDirectoryName($0) }) else {
+            throw damaged("it is missing although the store holds bodies, so their ids could be reused")
+        }
+    }
+
+    private func damaged(_ reason: String) -> ObjectDataStoreError {
+        .damaged(file: layout.start, block: nil, reason: reason)
+    }
+
+    private static func encode(_ count: UInt64) -> [UInt8] {
+        var bytes = magic
+        bytes.append(littleEndian: count)
+        bytes.append(littleEndian: BodyFormat.checksum(bytes[...]))
+        return bytes
+    }
+}

@@ -1,0 +1,130 @@
+import BodyIdentity
+import BodyReplication
+import MetadataState
+import NIOCore
+import Raft
+import ReplicaCore
+
+/// The keeper, which sees to it that a node has the bodies that its state refers to, and no others: it takes the steps of the node's ledger.
+extension Simulation {
+    func startBodies(_ node: SimulatedNode, _ process: NodeProcess) {
+        guard settings.hasBodies else { return }
+        node.bodyStartCount += 1
+        process.bodies = BodyProcess(bodyTimes.ledger, firstNumber: bodyRandom.next() >> 1)
+    }
+
+    func perform(_ work: BodyWork, _ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
+        switch work {
+        case .took(let stream): ownStoreTook(stream, node, process)
+        case .receive(let key): receiveNext(key, node, process)
+        case .serve(let message, let peer): serve(message, to: peer, node, process)
+        case .delete(let ids): try delete(ids, node)
+        case .kept(let result):
+            process.bodies?.ledger.finished(result, at: node.clockReading(at: now))
+            try takeStep(node, process)
+        case .refer(let upload, let holders):
+            workload.clients[upload.client] = .idle
+            let body = StoredBody(id: upload.upload.id, length: upload.length)
+            write(upload.action, upload.client, node, (body, holders.map(\.rawValue)))
+        }
+    }
+
+    /// The log has been applied: after that the ledger hears of it, and files go.
+    func appliedBodies(_ effects: ApplyEffects, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard process.bodies != nil else { return }
+        process.bodies?.ledger.referenced(effects.referencedBodies, upTo: process.machine.appliedIndex)
+        process.bodies?.ledger.released(effects.releasedBodies)
+        guard !effects.releasedBodies.isEmpty else { return }
+        schedule(.body(.delete(effects.releasedBodies)), on: node, after: diskDelay(node, 20...2_000))
+    }
+
+    // MARK: The keeper
+
+    /// There may be something to do.
+    func wakeKeeper(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
+        guard let bodies = process.bodies, !bodies.isKeeping, !process.pipeline.isBlocked, node.cluster != nil else { return }
+        try takeStep(node, process)
+    }
+
+    private func takeStep(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
+        let step = process.bodies?.ledger.nextStep(at: node.clockReading(at: now))
+        process.bodies?.isKeeping = step != nil
+        if let step, let result = try perform(step, node, process), node.process === process { end(result, node) }
+    }
+
+    /// The result of a step is there after a while.
+    private func end(_ result: BodyStepResult, _ node: SimulatedNode, pause: UInt64 = 0) {
+        schedule(.body(.kept(result)), on: node, after: diskDelay(node, 20...1_000) + pause * 1_000)
+    }
+
+    /// - Returns: nil: the end of the step is told later.
+    private func perform(
+        _ step: BodyStep, _ node: SimulatedNode, _ process: NodeProcess
+    ) throws(InvariantViolation) -> BodyStepResult? {
+        switch step {
+        case .report(let report): try feed(.bodies(report), to: node)
+        case .findFiles(let bodies): return .missing(bodies.filter { node.bodies[$0.id] == nil })
+        case .findReferences(let ids, _): return .lengths(try lengths(of: ids, on: node))
+        case .delete(let ids): try delete(ids, node)
+        case .verify(let body):
+            if node.bodies[body.id]?.isDamaged ?? true { process.bodies?.ledger.addMissing(body) }
+        case .listReferences(let last):
+            let bodies = try references(on: node).filter { body in last.map { body.id > $0 } ?? true }
+            return .references(Array(bodies.prefix(8)), process.machine.appliedIndex)
+        case .listOrphans:
+            let files = node.bodies.keys.sorted()
+            // The scrub has been round, too.
+            for id in files where node.bodies[id]?.isDamaged == true { process.bodies?.ledger.suspect(id) }
+            return .orphans(zip(files, try lengths(of: files, on: node)).filter { $0.1 == nil }.map(\.0), isRestoring: false)
+        case .abandon(let ids):
+            statistics.abandonCount += ids.count
+            write(.abandon(ids), workload.clients.count + Self.keeperClient + node.number, node)
+            return nil
+        case .fetch(let body, let offset, let peer):
+            if offset == 0, node.isDiskFull { return .noSpace }
+            let peers = process.replica.local.core.configuration.members.filter { $0 != node.id }.shuffled(using: &bodyRandom)
+            let asked = peers.asked(first: peer, last: process.bodies?.silentPeers ?? [])
+            process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
+            askNext(node, process)
+            return nil
+        case .store(let body):
+            put(body, node)
+            statistics.fetchCount += 1
+            end(.done, node, pause: isHealing ? 0 : bodyTimes.repair)
+            return nil
+        }
+        return .done
+    }
+
+    /// Clients' numbers from there on are those of nodes.
+    static let keeperClient = 1_000
+
+    /// The operation has an outcome, whatever it is: what was not deleted is found again.
+    func abandoned(_ node: SimulatedNode) { if node.process?.bodies != nil { end(.done, node) } }
+
+    // MARK: Fetching
+
+    private func askNext(_ node: SimulatedNode, _ process: NodeProcess) {
+        while var fetch = process.bodies?.fetch, !fetch.peers.isEmpty, let number = process.bodies?.nextNumber() {
+            let peer = fetch.peers.removeFirst()
+            fetch.request = (number, peer, node.clockReading(at: now).adding(milliseconds: bodyTimes.readMilliseconds))
+            process.bodies?.fetch = fetch
+            let count = UInt32(min(2 * BodyTimes.pieceByteCount, fetch.body.length - fetch.offset))
+            if send(.read(request: number, fetch.body.id, offset: fetch.offset, byteCount: count), to: peer, from: node) {
+                return
+            }
+        }
+        process.bodies?.fetch = nil
+        end(.failed, node)
+    }
+
+    func fetchFailed(_ request: UInt64, _ node: SimulatedNode, _ process: NodeProcess) {
+        if process.bodies?.fetch?.request?.number == request { askNext(node, process) }
+    }
+
+    func fetched(_ answer: BodyBytes, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard let request = process.bodies?.fetch?.request, request.number == answer.request else { return }
+        process.bodies?.fetch = nil
+        end(.piece(byteCount: UInt64(answer.bytes.readableBytes), from: request.peer), node)
+    }
+}

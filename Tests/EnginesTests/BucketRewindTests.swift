@@ -1,0 +1,108 @@
+import Engines
+import MetadataState
+import NIOCore
+import Testing
+
+@Suite("Rewinding a bucket")
+struct BucketRewindTests {
+    private typealias Rewind = BucketRewind<LocalEngine>
+
+    @Test("Keys come back, are replaced and removed, and a rewind can be rewound")
+    func thereAndBack() async throws {
+        let bed = try EngineBed()
+        try await bed.withBucket(versioning: .enabled) { engine in
+            try await engine.put("deleted", "1")
+            try await engine.put("overwritten", "2")
+            try await engine.put("same", "3")
+            let large = try await engine.storeBody(300_000, seed: 1)
+            try await engine.put("large", .stored(large))
+            try await upload("parts", engine)
+            let before = try await engine.contents()
+            let moment = try await engine.index(of: .linearizable)
+            for key in ["deleted", "large", "parts"] { try await engine.delete(key) }
+            try await engine.put("overwritten", "other")
+            try await engine.put("new", "4")
+            let after = try await engine.contents()
+
+            let expected: [String: Rewind.Outcome] = [
+                "deleted": .bringBack, "large": .bringBack, "parts": .bringBack, "overwritten": .replace, "new": .remove,
+            ]
+            let start = try await engine.index(of: .linearizable)
+            #expect(try await outcomes(engine, to: moment, isTrial: true) == expected)
+            #expect(try await engine.contents() == after)
+            #expect(try await outcomes(engine, to: moment) == expected)
+            #expect(try await engine.contents() == before)
+            #expect(try await engine.reader("parts").info.parts.map(\.number) == [2, 5])
+            // The answer was lost, and the same is asked for once more; or all of it begins anew.
+            #expect(try await outcomes(engine, to: moment, start: start) == expected)
+            #expect(try await outcomes(engine, to: moment) == [:])
+            #expect(try await engine.contents() == before)
+            _ = try await outcomes(engine, to: start)
+            #expect(try await engine.contents() == after)
+        }
+        #expect(try bed.check().problems == [])
+    }
+
+    @Test("What somebody writes meanwhile stays")
+    func writtenMeanwhile() async throws {
+        let bed = try EngineBed()
+        try await bed.withBucket(versioning: .enabled) { engine in
+            try await engine.put("a", "1")
+            try await engine.put("b", "1")
+            let moment = try await engine.index(of: .linearizable)
+            try await engine.delete("a")
+            try await engine.delete("b")
+            let start = try await engine.index(of: .linearizable)
+            try await engine.put("a", "newer")
+            #expect(try await outcomes(engine, to: moment, start: start) == ["a": .writtenMeanwhile, "b": .bringBack])
+            #expect(try await engine.get("a") == ByteBuffer(string: "newer"))
+            try await engine.write(SetBucketVersioning(bucket: EngineBed.bucket, versioning: .suspended))
+            await #expect(throws: EngineError.self) { try await outcomes(engine, to: moment) }
+        }
+    }
+
+    private func upload(_ key: String, _ engine: LocalEngine) async throws {
+        let key = try ObjectKey(Array(key.utf8))
+        let id = try await engine.write(
+            CreateMultipartUpload(
+                bucket: EngineBed.bucket, key: key, attributes: StoredAttributes(contentType: "a/b"), owner: EngineBed.owner))
+        let upload = MultipartUploadReference(bucket: EngineBed.bucket, key: key, uploadID: id)
+        let first = try await engine.storeBody(5 << 20, seed: 2)
+        let bodies: [(UInt16, VersionBody)] = [(2, .stored(first)), (5, .inline(ByteBuffer(string: "end")))]
+        for (number, body) in bodies {
+            try await engine.write(
+                PutPart(
+                    upload: upload, number: number, body: body, etag: EntityTag(high: 0, low: UInt64(number)), checksum: nil))
+        }
+        let parts = bodies.map { CompletedPart(number: $0.0, etag: .tag(EntityTag(high: 0, low: UInt64($0.0))), checksum: nil) }
+        _ = try await engine.write(CompleteMultipartUpload(upload: upload, parts: parts))
+    }
+
+    private func outcomes(
+        _ engine: LocalEngine, to moment: UInt64, start: UInt64? = nil, isTrial: Bool = false
+    ) async throws -> [String: Rewind.Outcome] {
+        let now = try await engine.index(of: .linearizable)
+        let rewind = Rewind(
+            engine: engine, bucket: EngineBed.bucket, prefix: [], to: .index(moment), start: start ?? now)
+        var found: [String: Rewind.Outcome] = [:]
+        var marker: [UInt8]? = []
+        while let after = marker {
+            let page = try await rewind.page(after: after, isTrial: isTrial)
+            for key in page.keys { found["\(key.key)"] = key.outcome }
+            marker = page.next
+        }
+        return found
+    }
+}
+
+extension ObjectEngine {
+    /// Tag and bytes of each object.
+    fileprivate func contents() async throws -> [String: [AnyHashable]] {
+        var contents: [String: [AnyHashable]] = [:]
+        for key in try await keys() {
+            let (info, body) = try await reader(key)
+            contents[key] = [info.etag, info.attributes, try await body.readAll(info.size)]
+        }
+        return contents
+    }
+}

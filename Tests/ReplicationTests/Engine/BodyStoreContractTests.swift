@@ -1,0 +1,110 @@
+import BodyIdentity
+import Engines
+import Foundation
+import Logging
+import MetadataState
+import NIOCore
+import Replication
+import Testing
+
+/// What every `BodyStore` must do. A new implementation adds a case to `Kind`.
+@Suite("The contract of a body store", .timeLimit(.minutes(2)))
+struct BodyStoreContractTests {
+    enum Kind: CaseIterable {
+        case files, replicatedFiles
+
+        var holders: [UInt64] { self == .files ? [] : [1] }
+    }
+
+    /// More than two blocks, and not a whole number of them.
+    private let content = ByteBuffer(bytes: (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) })
+
+    @Test("Bodies read back from any offset, through one reader", arguments: Kind.allCases)
+    func readBack(_ kind: Kind) async throws {
+        try await withStore(kind) { store in
+            let other = ByteBuffer(repeating: 7, count: content.readableBytes)
+            let bodies = [(try await write(content, to: store), content), (try await write(other, to: store), other)]
+            let reader = store.makeReader(for: .request)
+            for offset in [0, 131_071, 299_999, 5] {
+                for (body, expected) in bodies {
+                    let bytes = try await reader.read(body, at: UInt64(offset), maxByteCount: 1000)
+                    #expect(body.length == 300_000 && (1...1000).contains(bytes.readableBytes))
+                    #expect(bytes == expected.getSlice(at: offset, length: bytes.readableBytes))
+                }
+            }
+        }
+    }
+
+    @Test("Holders are handed over once, and can be found again", arguments: Kind.allCases)
+    func holders(_ kind: Kind) async throws {
+        try await withStore(kind) { store in
+            let body = try await write(content, to: store)
+            #expect(store.takeHolders(of: body.id) == kind.holders)
+            #expect(store.takeHolders(of: body.id).isEmpty)
+            #expect(await store.findHolders(of: body) == kind.holders)
+        }
+    }
+
+    @Test("A discarded body is gone with its holders, and others stay", arguments: Kind.allCases)
+    func discard(_ kind: Kind) async throws {
+        try await withStore(kind) { store in
+            let (body, kept) = (try await write(content, to: store), try await write(content, to: store))
+            await store.discard([body.id])
+            #expect(store.takeHolders(of: body.id).isEmpty)
+            #expect(try await isLost(body, in: store))
+            #expect(try await !isLost(kept, in: store))
+        }
+    }
+
+    @Test("A released body is deleted after its last pin", arguments: Kind.allCases)
+    func release(_ kind: Kind) async throws {
+        try await withStore(kind) { store in
+            let (pinned, unpinned) = (try await write(content, to: store), try await write(content, to: store))
+            store.lifetimes.endLookup(store.lifetimes.beginLookup(), pinning: [pinned.id])
+            store.lifetimes.release([pinned.id, unpinned.id])
+            while try await !isLost(unpinned, in: store) { try await Task.sleep(for: .milliseconds(2)) }
+            #expect(try await !isLost(pinned, in: store))
+            store.lifetimes.unpin([pinned.id])
+            while try await !isLost(pinned, in: store) { try await Task.sleep(for: .milliseconds(2)) }
+        }
+    }
+
+    private func write(_ bytes: ByteBuffer, to store: any BodyStore) async throws -> StoredBody {
+        let writer = try await store.makeWriter()
+        try await writer.write(bytes)
+        return try await writer.finish()
+    }
+
+    private func isLost(_ body: StoredBody, in store: any BodyStore) async throws -> Bool {
+        do throws(BodyStoreError) { _ = try await store.makeReader(for: .backup).read(body, at: 0, maxByteCount: 1) } catch {
+            guard error.isLoss else { throw error }
+            return true
+        }
+        return false
+    }
+
+    private func withStore(_ kind: Kind, _ test: (any BodyStore) async throws -> Void) async throws {
+        let directory = FileManager.default.temporaryDirectory.appending(path: "bodies-\(UUID().uuidString)").path
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        switch kind {
+        case .files:
+            var configuration = LocalEngineConfiguration(
+                keyValuePath: "\(directory)/kv", objectDataPath: "\(directory)/mx",
+                logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+            configuration.reservedByteCount = 0
+            let engine = try LocalEngine(configuration)
+            do { try await test(engine.bodies) } catch { Issue.record(error) }
+            await engine.close()
+        case .replicatedFiles:
+            let engine = try ReplicatedEngine.alone(in: directory)
+            do {
+                _ = try await engine.start()
+                // Linearizable reads are refused until the node has founded its cluster.
+                while (try? await engine.index(of: .linearizable)) == nil { try await Task.sleep(for: .milliseconds(10)) }
+                try await test(engine.bodies)
+            } catch { Issue.record(error) }
+            await engine.close()
+        }
+    }
+}
