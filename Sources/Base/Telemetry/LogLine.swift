@@ -2,7 +2,7 @@ import Glibc
 
 /// How one message becomes one line.
 package enum LogLineFormat: Sendable {
-    /// `time=… level=… source=… message="…" key=value …`
+    /// `time=… level=… logger=… message="…" key=value …`
     case logfmt
     /// One JSON object, its metadata under `metadata`.
     case json

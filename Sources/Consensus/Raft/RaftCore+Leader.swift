@@ -14,7 +14,7 @@ package enum ProposalRefusal: Error, Hashable, Sendable, CustomStringConvertible
         switch self {
         case .notLeader(let leader): leader.map { "not the leader; node \($0) is" } ?? "not the leader; none is known"
         case .transferring(let node): "leadership is being handed over to node \(node)"
-        case .tooMuchUncommitted: "too much is waiting to be committed"
+        case .tooMuchUncommitted: "too many entries are waiting to be committed"
         case .tooLarge(let byteCount): "a proposal of \(byteCount) bytes is too large"
         case .removed: "this node has been removed from the cluster"
         }

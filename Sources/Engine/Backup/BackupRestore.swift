@@ -124,7 +124,7 @@ package struct BackupRestore: Sendable {
 
     /// The marker is durable before anything else is written.
     private func prepare() throws(FileSystemError) {
-        let text = "A restore has begun and has not ended: what is in this directory is incomplete.\n"
+        let text = "A restore is in progress or was interrupted. This directory is incomplete.\n"
         let marker = try fileSystem.open(target.marker, .createNew)
         try marker.write(Array(text.utf8))
         try marker.synchronize()

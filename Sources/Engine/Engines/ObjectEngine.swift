@@ -55,8 +55,8 @@ package protocol ObjectEngine: Sendable {
     func objectAtHand(_ request: GetObject) throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer)?
     /// Whether the state that the read asks for is not known to be here: `awaitRead` waits for it.
     func mustWait(toRead options: ReadOptions) throws(EngineError) -> Bool
-    /// Calls `completion` once, on any thread, which it must not keep, when the state that the read asks for is here. It is given the options
-    /// of a read that need not wait any more. Fails with `.staleRead`, `.timeout` or `.unavailable`.
+    /// Calls `completion` once, on any thread, when the requested state is available; it must not block. It receives options
+    /// for a read that no longer has to wait. Fails with `.staleRead`, `.timeout` or `.unavailable`.
     func awaitRead(_ options: ReadOptions, completion: @escaping @Sendable (Result<ReadOptions, EngineError>) -> Void)
     /// Where the log is in the state that such a read sees, also on a single node.
     func index(of read: ReadOptions) async throws(EngineError) -> UInt64

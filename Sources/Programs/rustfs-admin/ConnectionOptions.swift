@@ -38,7 +38,9 @@ struct ConnectionOptions: ParsableArguments {
     var output = Output.table
 
     @Option(
-        help: ArgumentHelp("Timeout in seconds. (default: 60; 3600 for add-node and replace-node)", valueName: "seconds"))
+        help: ArgumentHelp(
+            "Timeout in seconds. (default: 60; 3600 to add, replace or deeply verify nodes; 86400 for snapshots and rewinds)",
+            valueName: "seconds"))
     var timeout: Int?
 
     mutating func validate() throws {

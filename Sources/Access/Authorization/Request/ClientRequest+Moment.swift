@@ -35,7 +35,8 @@ extension ClientRequest {
         let header = Moment.parameterName
         guard operation.has(.looksBack) else {
             throw .invalidRequest(
-                "\(operationName ?? operation.name) cannot read the past. GetObject, HeadObject, ListObjects and ListObjectsV2 take \(header)."
+                "\(operationName ?? operation.name) does not support point-in-time reads. "
+                    + "Only GetObject, HeadObject, ListObjects and ListObjectsV2 accept \(header)."
             )
         }
         if versionText != nil { throw .invalidRequest("Cannot specify both \(header) and versionId.") }

@@ -48,7 +48,7 @@ package struct ReplicatedStateMachine {
         }
         guard (position == nil) == (cluster == nil), (genesis == nil) == (cluster == nil),
             position.map({ $0.index.rawValue == metadata.appliedIndex }) ?? true
-        else { throw .damaged(RecordDamage("position", "it is not that of the applied index, or records are missing")) }
+        else { throw .damaged(RecordDamage("position", "it does not match the applied index, or records are missing")) }
         term = position?.term ?? .zero
     }
 

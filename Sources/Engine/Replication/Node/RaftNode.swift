@@ -187,8 +187,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         }
     }
 
-    /// Hands the loop a caller's request. An event loop has more of them mostly, from the sockets that were ready together with this one's:
-    /// they go as one when its turn ends, and so through the log and to the peers.
+    /// Hands the loop a caller's request. Requests usually arrive in groups, from sockets that were ready together. They are
+    /// passed on as one batch at the end of the event loop's turn, and stay together in the log and on the way to the peers.
     private func postRequest(_ input: Input) {
         guard let caller = MultiThreadedEventLoopGroup.currentEventLoop, caller !== loop else { return post(input) }
         let posting = inbox.withLock { inbox -> Posting in

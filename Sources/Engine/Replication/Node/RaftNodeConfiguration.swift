@@ -60,7 +60,7 @@ package struct RaftNodeConfiguration: Sendable {
         self.logger = logger
     }
 
-    /// Whom an empty node founds a cluster with, itself among them; without itself it founds none.
+    /// The initial members for bootstrap. A node that is not listed does not bootstrap.
     var configuredNodes: [ConfiguredNode] {
         nodes.filter { !joins || $0.id != nodeID }.sorted { $0.id < $1.id }.map {
             ConfiguredNode($0.id, address: Array($0.address.utf8))

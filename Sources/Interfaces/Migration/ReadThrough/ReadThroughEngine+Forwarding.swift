@@ -17,7 +17,7 @@ extension ReadThroughEngine {
     package func listAllObjects(_ request: ListObjects, _ body: (ListObjectsPage) async -> Int) async throws(EngineError) -> (
         history: UInt64, end: CommitPosition
     ) {
-        try await refuse("Listing from a single state", in: request.bucket)
+        try await refuse("A snapshot listing", in: request.bucket)
         return try await base.listAllObjects(request, body)
     }
 

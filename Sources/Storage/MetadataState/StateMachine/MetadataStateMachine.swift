@@ -37,7 +37,7 @@ package struct MetadataStateMachine {
         let access = try StoredRecords.read(reader, KeySchema.accessState, in: KeySchema.system, AccessStateRecord.decode)
         if let format, format.schemaVersion != KeySchema.schemaVersion { throw .unsupportedSchema(format.schemaVersion) }
         guard (format == nil) == (applied == nil) else {
-            throw .damaged(RecordDamage("AppliedRecord", "of applied index and format only one is there"))
+            throw .damaged(RecordDamage("AppliedRecord", "either the applied index or the format is missing"))
         }
         hasFormat = format != nil
         appliedIndex = applied?.index ?? 0

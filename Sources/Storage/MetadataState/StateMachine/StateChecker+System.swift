@@ -70,7 +70,7 @@ extension StateChecker {
         try forEach(in: KeySchema.buckets, BucketRecord.decode) { (checker, key, record) throws(MetadataStoreFailure) in
             checker.report.bucketCount += 1
             if !bucketIDs.insert(record.id).inserted || record.id >= next {
-                checker.report.add("buckets \(Self.hex(key)): its number is not its own")
+                checker.report.add("buckets \(Self.hex(key)): its id is invalid or duplicated")
             }
             if record.documents != nil {
                 documentedIDs.insert(record.id)

@@ -89,7 +89,7 @@ struct AddUser: AccessCommand {
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         show(
             try await iam.call("AddUserToGroup", ["GroupName": name, "UserName": user]),
-            "User \(user) was added to group \(name).")
+            "User \(user) is a member of group \(name).")
     }
 }
 
@@ -107,7 +107,7 @@ struct RemoveUser: AccessCommand {
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         show(
             try await iam.call("RemoveUserFromGroup", ["GroupName": name, "UserName": user]),
-            "User \(user) was removed from group \(name).")
+            "User \(user) is not a member of group \(name).")
     }
 }
 
@@ -117,7 +117,7 @@ struct DeleteGroup: AccessCommand {
     @Argument(help: "The name of the group.")
     var name: String
 
-    @Flag(help: "Also remove its users and delete its inline policies.")
+    @Flag(help: "Also remove its users, delete its inline policies and detach its managed policies.")
     var force = false
 
     @OptionGroup var options: AccessOptions

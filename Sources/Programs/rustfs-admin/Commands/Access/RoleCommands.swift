@@ -144,7 +144,7 @@ struct DeleteRole: AccessCommand {
     @Argument(help: "The name of the role.")
     var name: String
 
-    @Flag(help: "Also delete its inline policies.")
+    @Flag(help: "Also delete its inline policies and detach its managed policies.")
     var force = false
 
     @OptionGroup var options: AccessOptions

@@ -147,7 +147,7 @@ struct DeleteUser: AccessCommand {
     @Argument(help: "The name of the user.")
     var name: String
 
-    @Flag(help: "Also delete its access keys and inline policies.")
+    @Flag(help: "Also delete its access keys and inline policies, and detach its managed policies.")
     var force = false
 
     @OptionGroup var options: AccessOptions
