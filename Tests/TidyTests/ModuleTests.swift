@@ -64,16 +64,18 @@ struct ModuleTests {
     @Test("The cores have no files, sockets, clocks, threads or chance", arguments: cores.keys.sorted())
     func purity(module: String) throws {
         #expect(try imports(of: module).subtracting(Self.cores.keys).isSubset(of: Self.cores[module] ?? []))
+        // The state machine is specialized for RocksDB's snapshots and transactions, but it only uses those that it is given.
+        let given = module == "MetadataState" ? /RocksDB(?:Snapshot|Transaction)\b/ : /^$/
         let acting =
-            /\b(await|Task|ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|RocksDBStore)\b|\.(random|randomElement|shuffled)\(/
+            /\b(await|Task|ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|RocksDB\w*)\b|\.(random|randomElement|shuffled)\(/
         for file in Repository.sources(of: module) {
             for line in try Repository.lines(file) where !line.isComment {
-                #expect(!line.contains(acting), "\(file): \(line)")
+                #expect(!line.replacing(given, with: "").contains(acting), "\(file): \(line)")
             }
         }
     }
 
-    @Test("No other module has a type with the name of a public one")
+    @Test("No other module has a top-level type with the name of a public one")
     func publicNames() throws {
         func types(in files: [String], _ access: Set<Substring>) throws -> Set<Substring> {
             let kinds: Set<Substring> = ["actor", "class", "enum", "protocol", "struct", "typealias"]

@@ -29,34 +29,37 @@ package enum S3Operation: Sendable, CaseIterable {
     /// The table of operations. A row holds only constants, so reading it does not allocate.
     package var row: Row {
         switch self {
-        case .listBuckets: Row("ListBuckets", .service(.get), .listAllMyBuckets, traits: .tellsRegion)
+        case .listBuckets: Row("ListBuckets", .service(.get), .listAllMyBuckets, body: .none, traits: .tellsRegion)
         case .createBucket: Row("CreateBucket", .bucket(.put), .createBucket, body: .document, traits: .takesACL)
-        case .headBucket: Row("HeadBucket", .bucket(.head), .listBucket)
-        case .deleteBucket: Row("DeleteBucket", .bucket(.delete), .deleteBucket)
-        case .getBucketLocation: Row("GetBucketLocation", .bucket(.get, "location"), .getBucketLocation, traits: .tellsRegion)
-        case .getBucketVersioning: Row("GetBucketVersioning", .bucket(.get, "versioning"), .getBucketVersioning)
+        case .headBucket: Row("HeadBucket", .bucket(.head), .listBucket, body: .none)
+        case .deleteBucket: Row("DeleteBucket", .bucket(.delete), .deleteBucket, body: .none)
+        case .getBucketLocation:
+            Row("GetBucketLocation", .bucket(.get, "location"), .getBucketLocation, body: .none, traits: .tellsRegion)
+        case .getBucketVersioning: Row("GetBucketVersioning", .bucket(.get, "versioning"), .getBucketVersioning, body: .none)
         case .putBucketVersioning:
             Row("PutBucketVersioning", .bucket(.put, "versioning"), .putBucketVersioning, body: .document)
-        case .getBucketTagging: Row("GetBucketTagging", .bucket(.get, "tagging"), .getBucketTagging)
+        case .getBucketTagging: Row("GetBucketTagging", .bucket(.get, "tagging"), .getBucketTagging, body: .none)
         case .putBucketTagging: Row("PutBucketTagging", .bucket(.put, "tagging"), .putBucketTagging, body: .document)
-        case .deleteBucketTagging: Row("DeleteBucketTagging", .bucket(.delete, "tagging"), .putBucketTagging)
-        case .listTagsForResource: Row("ListTagsForResource", .bucket(.get), .listTagsForResource)
+        case .deleteBucketTagging: Row("DeleteBucketTagging", .bucket(.delete, "tagging"), .putBucketTagging, body: .none)
+        case .listTagsForResource: Row("ListTagsForResource", .bucket(.get), .listTagsForResource, body: .none)
         case .tagResource: Row("TagResource", .bucket(.post), .tagResource, body: .document)
-        case .untagResource: Row("UntagResource", .bucket(.delete), .untagResource)
-        case .getBucketPolicy: Row("GetBucketPolicy", .bucket(.get, "policy"), .getBucketPolicy)
+        case .untagResource: Row("UntagResource", .bucket(.delete), .untagResource, body: .none)
+        case .getBucketPolicy: Row("GetBucketPolicy", .bucket(.get, "policy"), .getBucketPolicy, body: .none)
         case .putBucketPolicy:
             Row("PutBucketPolicy", .bucket(.put, "policy"), .putBucketPolicy, body: .document, traits: .changesAccess)
         case .deleteBucketPolicy:
-            Row("DeleteBucketPolicy", .bucket(.delete, "policy"), .deleteBucketPolicy, traits: .changesAccess)
-        case .getBucketPolicyStatus: Row("GetBucketPolicyStatus", .bucket(.get, "policyStatus"), .getBucketPolicyStatus)
-        case .getBucketCors: Row("GetBucketCors", .bucket(.get, "cors"), .getBucketCORS)
+            Row("DeleteBucketPolicy", .bucket(.delete, "policy"), .deleteBucketPolicy, body: .none, traits: .changesAccess)
+        case .getBucketPolicyStatus:
+            Row("GetBucketPolicyStatus", .bucket(.get, "policyStatus"), .getBucketPolicyStatus, body: .none)
+        case .getBucketCors: Row("GetBucketCors", .bucket(.get, "cors"), .getBucketCORS, body: .none)
         case .putBucketCors:
             Row("PutBucketCors", .bucket(.put, "cors"), .putBucketCORS, body: .document, traits: .changesAccess)
-        case .deleteBucketCors: Row("DeleteBucketCors", .bucket(.delete, "cors"), .putBucketCORS, traits: .changesAccess)
+        case .deleteBucketCors:
+            Row("DeleteBucketCors", .bucket(.delete, "cors"), .putBucketCORS, body: .none, traits: .changesAccess)
         case .getPublicAccessBlock:
             Row(
                 "GetPublicAccessBlock", .bucket(.get, "publicAccessBlock"), .getBucketPublicAccessBlock,
-                ofAccount: .getAccountPublicAccessBlock)
+                ofAccount: .getAccountPublicAccessBlock, body: .none)
         case .putPublicAccessBlock:
             Row(
                 "PutPublicAccessBlock", .bucket(.put, "publicAccessBlock"), .putBucketPublicAccessBlock,
@@ -64,9 +67,9 @@ package enum S3Operation: Sendable, CaseIterable {
         case .deletePublicAccessBlock:
             Row(
                 "DeletePublicAccessBlock", .bucket(.delete, "publicAccessBlock"), .putBucketPublicAccessBlock,
-                ofAccount: .putAccountPublicAccessBlock, traits: .changesAccess)
+                ofAccount: .putAccountPublicAccessBlock, body: .none, traits: .changesAccess)
         case .getBucketOwnershipControls:
-            Row("GetBucketOwnershipControls", .bucket(.get, "ownershipControls"), .getBucketOwnershipControls)
+            Row("GetBucketOwnershipControls", .bucket(.get, "ownershipControls"), .getBucketOwnershipControls, body: .none)
         case .putBucketOwnershipControls:
             Row(
                 "PutBucketOwnershipControls", .bucket(.put, "ownershipControls"), .putBucketOwnershipControls, body: .document,
@@ -74,50 +77,66 @@ package enum S3Operation: Sendable, CaseIterable {
         case .deleteBucketOwnershipControls:
             Row(
                 "DeleteBucketOwnershipControls", .bucket(.delete, "ownershipControls"), .putBucketOwnershipControls,
-                traits: .changesAccess)
-        case .getBucketACL: Row("GetBucketAcl", .bucket(.get, "acl"), .getBucketAcl)
+                body: .none, traits: .changesAccess)
+        case .getBucketACL: Row("GetBucketAcl", .bucket(.get, "acl"), .getBucketAcl, body: .none)
         case .putBucketACL:
             Row("PutBucketAcl", .bucket(.put, "acl"), .putBucketAcl, body: .document, traits: [.changesAccess, .takesACL])
         case .getObjectACL:
-            Row("GetObjectAcl", .object(.get, "acl"), .getObjectAcl, ofVersion: .getObjectVersionAcl, traits: .asksObject)
+            Row(
+                "GetObjectAcl", .object(.get, "acl"), .getObjectAcl, ofVersion: .getObjectVersionAcl, body: .none,
+                traits: .asksObject)
         case .putObjectACL:
             Row(
                 "PutObjectAcl", .object(.put, "acl"), .putObjectAcl, ofVersion: .putObjectVersionAcl, body: .document,
                 traits: [.asksObject, .changesAccess, .takesACL])
         case .getBucketNotification:
-            Row("GetBucketNotificationConfiguration", .bucket(.get, "notification"), .getBucketNotification)
+            Row("GetBucketNotificationConfiguration", .bucket(.get, "notification"), .getBucketNotification, body: .none)
         case .putBucketNotification:
             Row("PutBucketNotificationConfiguration", .bucket(.put, "notification"), .putBucketNotification, body: .document)
         case .listenBucketNotification:
-            Row("ListenBucketNotification", .bucket(.get), .listenBucketNotification, ofAccount: .listenNotification)
+            Row(
+                "ListenBucketNotification", .bucket(.get), .listenBucketNotification, ofAccount: .listenNotification,
+                body: .none)
         case .listObjects:
-            Row("ListObjects", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, traits: [.isListing, .looksBack])
+            Row(
+                "ListObjects", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none,
+                traits: [.isListing, .looksBack])
         case .listObjectsV2:
-            Row("ListObjectsV2", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, traits: [.isListing, .looksBack])
-        case .listObjectVersions: Row("ListObjectVersions", .bucket(.get, "versions"), .listBucketVersions, traits: .isListing)
+            Row(
+                "ListObjectsV2", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none,
+                traits: [.isListing, .looksBack])
+        case .listObjectVersions:
+            Row("ListObjectVersions", .bucket(.get, "versions"), .listBucketVersions, body: .none, traits: .isListing)
         case .listMultipartUploads:
-            Row("ListMultipartUploads", .bucket(.get, "uploads"), .listBucketMultipartUploads, traits: .isListing)
+            Row("ListMultipartUploads", .bucket(.get, "uploads"), .listBucketMultipartUploads, body: .none, traits: .isListing)
         case .putObject:
             Row("PutObject", .object(.put), .putObject, body: .object, traits: [.takesObjectACL, .comparesTag, .createsObject])
         case .postObject: Row("PostObject", .object(.post), .putObject, body: .object, traits: .createsObject)
         case .getObject:
-            Row("GetObject", .object(.get), .getObject, ofVersion: .getObjectVersion, traits: [.asksObject, .looksBack])
+            Row(
+                "GetObject", .object(.get), .getObject, ofVersion: .getObjectVersion, body: .none,
+                traits: [.asksObject, .looksBack])
         case .headObject:
-            Row("HeadObject", .object(.head), .getObject, ofVersion: .getObjectVersion, traits: [.asksObject, .looksBack])
+            Row(
+                "HeadObject", .object(.head), .getObject, ofVersion: .getObjectVersion, body: .none,
+                traits: [.asksObject, .looksBack])
         case .getObjectAttributes:
             Row(
                 "GetObjectAttributes", .object(.get, "attributes"), .getObjectAttributes,
-                ofVersion: .getObjectVersionAttributes, traits: .asksObject)
+                ofVersion: .getObjectVersionAttributes, body: .none, traits: .asksObject)
         case .deleteObject:
-            Row("DeleteObject", .object(.delete), .deleteObject, ofVersion: .deleteObjectVersion, traits: .comparesTag)
+            Row(
+                "DeleteObject", .object(.delete), .deleteObject, ofVersion: .deleteObjectVersion, body: .none,
+                traits: .comparesTag)
         case .deleteObjects: Row("DeleteObjects", .bucket(.post, "delete"), nil, body: .document)
-        case .copyObject: Row("CopyObject", .object(.put), .putObject, traits: [.takesObjectACL, .comparesTag, .createsObject])
+        case .copyObject:
+            Row("CopyObject", .object(.put), .putObject, body: .none, traits: [.takesObjectACL, .comparesTag, .createsObject])
         case .renameObject:
-            Row("RenameObject", .object(.put, "renameObject"), .putObject, traits: [.comparesTag, .createsObject])
+            Row("RenameObject", .object(.put, "renameObject"), .putObject, body: .none, traits: [.comparesTag, .createsObject])
         case .getObjectTagging:
             Row(
                 "GetObjectTagging", .object(.get, "tagging"), .getObjectTagging, ofVersion: .getObjectVersionTagging,
-                traits: [.comparesTag, .asksObject])
+                body: .none, traits: [.comparesTag, .asksObject])
         case .putObjectTagging:
             Row(
                 "PutObjectTagging", .object(.put, "tagging"), .putObjectTagging, ofVersion: .putObjectVersionTagging,
@@ -125,19 +144,20 @@ package enum S3Operation: Sendable, CaseIterable {
         case .deleteObjectTagging:
             Row(
                 "DeleteObjectTagging", .object(.delete, "tagging"), .deleteObjectTagging,
-                ofVersion: .deleteObjectVersionTagging, traits: .asksObject)
+                ofVersion: .deleteObjectVersionTagging, body: .none, traits: .asksObject)
         case .createMultipartUpload:
-            Row("CreateMultipartUpload", .object(.post, "uploads"), .putObject, traits: .takesObjectACL)
+            Row("CreateMultipartUpload", .object(.post, "uploads"), .putObject, body: .none, traits: .takesObjectACL)
         case .uploadPart: Row("UploadPart", .object(.put, "uploadId", with: "partNumber"), .putObject, body: .object)
-        case .uploadPartCopy: Row("UploadPartCopy", .object(.put), .putObject)
+        case .uploadPartCopy: Row("UploadPartCopy", .object(.put), .putObject, body: .none)
         case .completeMultipartUpload:
             Row(
                 "CompleteMultipartUpload", .object(.post, "uploadId"), .putObject, body: .document,
                 traits: [.comparesTag, .createsObject])
-        case .abortMultipartUpload: Row("AbortMultipartUpload", .object(.delete, "uploadId"), .abortMultipartUpload)
-        case .listParts: Row("ListParts", .object(.get, "uploadId"), .listMultipartUploadParts)
+        case .abortMultipartUpload:
+            Row("AbortMultipartUpload", .object(.delete, "uploadId"), .abortMultipartUpload, body: .none)
+        case .listParts: Row("ListParts", .object(.get, "uploadId"), .listMultipartUploadParts, body: .none)
         case .absentFeature: Row("AbsentFeature", nil, .listBucket, body: .document)
-        case .notImplemented: Row("NotImplemented", nil, nil)
+        case .notImplemented: Row("NotImplemented", nil, nil, body: .none)
         }
     }
 
@@ -178,7 +198,7 @@ extension S3Operation {
         @inline(__always)
         fileprivate init(
             _ name: String, _ route: Route?, _ action: Action?, ofVersion: Action? = nil, ofAccount: Action? = nil,
-            body: BodyKind = .none, traits: Traits = []
+            body: BodyKind, traits: Traits = []
         ) {
             (self.name, self.route, self.body, self.traits) = (name, route, body, traits)
             (self.action, versionAction, accountAction) = (action, ofVersion, ofAccount)

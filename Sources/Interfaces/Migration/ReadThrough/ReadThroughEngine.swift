@@ -202,10 +202,13 @@ package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
             guard try await open(reference) != nil else { return }
             if try await base.bucketUsage(reference, read: .eventual).versionCount == 0 { return }
             return try await refuse("Changing the versioning state", in: reference)
+        case .createMultipartUpload, .putPart, .abortMultipartUpload, .setBucketTagging, .setBucketDocument: return
         default: break
         }
         let keys = change.objectKeys
-        guard !keys.isEmpty, let bucket = try await open(reference) else { return }
+        // Any other operation on the whole bucket could miss objects that are still at the source.
+        if keys.isEmpty { return try await refuse("This operation", in: reference) }
+        guard let bucket = try await open(reference) else { return }
         // What is replaced or deleted unseen, and leaves no version, need not be copied first.
         if bucket.info.versioning == .unversioned {
             switch change {
