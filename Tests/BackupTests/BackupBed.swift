@@ -78,7 +78,7 @@ final class BackupBed: Sendable {
         )
         node.log.segmentByteCount = 1 << 20
         node.replica.raft.electionTicks = 10
-        var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: path("\(name)/mx"))
+        var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: path("\(name)/mx"))
         configuration.reservedByteCount = 0
         let engine = try ReplicatedEngine(configuration)
         do {

@@ -67,7 +67,7 @@ struct ReplicationKeys {
     var logEntriesMax: Int
     var logDirectory: Located<String>
     var snapshotDirectory: Located<String>
-    var readConsistency: Replication.ReadConsistency
+    var readConsistency: Replication.DefaultReadLevel
     var stalenessMillisecondsMax: Int
     var writeQuorum: Replication.WriteQuorum
     var batchSizeMax: Int

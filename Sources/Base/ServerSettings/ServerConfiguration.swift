@@ -174,7 +174,7 @@ extension ServerConfiguration {
             package var id: UInt64
             package var address: NetworkAddress
         }
-        package enum ReadConsistency: String, Sendable, CaseIterable {
+        package enum DefaultReadLevel: String, Sendable, CaseIterable {
             case linearizable
             case boundedStaleness = "bounded_staleness"
             case eventual
@@ -205,7 +205,7 @@ extension ServerConfiguration {
         /// An empty data directory waits to be added to a cluster.
         package var joins: Bool
         package var raft: Raft
-        package var readConsistency: ReadConsistency
+        package var readConsistency: DefaultReadLevel
         /// The bound that `.boundedStaleness` promises.
         package var stalenessMillisecondsMax: Int
         package var writeQuorum: WriteQuorum

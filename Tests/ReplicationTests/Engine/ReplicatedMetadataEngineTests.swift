@@ -219,7 +219,7 @@ extension ReplicatedEngine {
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         node.log.segmentByteCount = 1 << 20
         node.replica.raft.electionTicks = 10
-        var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
+        var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
         configuration.requestTimeoutMilliseconds = 10_000
         configuration.reservedByteCount = 0
         return try ReplicatedEngine(configuration)

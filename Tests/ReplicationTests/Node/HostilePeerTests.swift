@@ -33,7 +33,7 @@ struct HostilePeerTests {
             logger: Logger(label: "test") { _ in log })
         node.log.segmentByteCount = 1 << 20
         node.replica.raft.electionTicks = 10
-        var configuration = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
+        var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
         configuration.reservedByteCount = 0
         configuration.bodyExchange.receptionCountMax = 100
         let engine = try ReplicatedEngine(configuration)

@@ -10,7 +10,7 @@ package import ReplicaCore
 import Synchronization
 
 /// How a `ReplicatedEngine` is opened.
-package struct ReplicatedMetadataEngineConfiguration: Sendable {
+package struct ReplicatedEngineConfiguration: Sendable {
     package var node: RaftNodeConfiguration
     /// The directory of the bodies of large objects (`mx_path`). Absolute.
     package var objectDataPath: String
@@ -68,7 +68,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     /// Recovers the node's data. Blocks: not for event loops. `start` must follow, then `close`.
     ///
     /// - Throws: `RaftNodeError`, and `EngineError` of the store of bodies.
-    package init(_ configuration: ReplicatedMetadataEngineConfiguration) throws {
+    package init(_ configuration: ReplicatedEngineConfiguration) throws {
         let (path, fileSystem) = (configuration.node.statePaths.keyValue, configuration.node.fileSystem)
         let (timeout, logger) = (configuration.requestTimeoutMilliseconds, configuration.node.logger)
         let reserve = SpaceReserve(reservedByteCount: configuration.reservedByteCount) {

@@ -35,7 +35,7 @@ struct NodeBodies: Sendable {
     let settings: BodyExchangeSettings
 
     /// Opens the files. Blocks.
-    init(_ configuration: ReplicatedMetadataEngineConfiguration, reserve: SpaceReserve, threads: NIOThreadPool) throws {
+    init(_ configuration: ReplicatedEngineConfiguration, reserve: SpaceReserve, threads: NIOThreadPool) throws {
         let node = configuration.node
         store = try ObjectDataStore.open(
             configuration.objectDataPath, node.fileSystem, node: UInt16(truncatingIfNeeded: node.nodeID.rawValue),

@@ -102,7 +102,7 @@ package enum EngineOpening {
 
     private static func settings(
         _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
-    ) throws -> ReplicatedMetadataEngineConfiguration {
+    ) throws -> ReplicatedEngineConfiguration {
         let listen = try NetworkAddress(parsing: cluster.listenAddress ?? cluster.ownAddress, emptyHost: "0.0.0.0")
         let paths = configuration.paths
         var node = RaftNodeConfiguration(
@@ -127,7 +127,7 @@ package enum EngineOpening {
         node.store.blockCacheBytes = configuration.cacheByteCount
         node.store.reservedBytes = Int(configuration.reservedByteCount)
         node.tls = try PeerTransportTLS(cluster)
-        var engine = ReplicatedMetadataEngineConfiguration(node: node, objectDataPath: paths.objectData)
+        var engine = ReplicatedEngineConfiguration(node: node, objectDataPath: paths.objectData)
         engine.writeLevel = cluster.writeQuorum == .all ? .all : .majority
         engine.requestTimeoutMilliseconds = UInt64(cluster.requestTimeout.milliseconds)
         engine.bodyKeeper = cluster.bodyKeeper
