@@ -19,8 +19,8 @@ package protocol BodyStore: AnyObject, Sendable {
     /// Deletes every copy of bodies that no record names or will name.
     func discard(_ ids: [BodyID]) async
 
-    /// The nodes that hold a new body, for the operation that names it; a second call returns none. A store that does not keep
-    /// its bodies on a cluster's members has no holders.
+    /// The nodes that hold a new body, for the operation that names it; a second call returns none. In a cluster they must form
+    /// a quorum (`areBodiesDurable`). A single node reports none.
     func takeHolders(of id: BodyID) -> [UInt64]
     /// Looks for the holders again after the log has refused them. Returns nil while they are still too few.
     func findHolders(of body: StoredBody) async -> [UInt64]?
@@ -46,4 +46,8 @@ package struct BodyStoreError: Error {
     package var isLoss: Bool
     /// The file operation that failed, if there was one.
     package var fileError: FileSystemError?
+
+    package init(reported: EngineError, isLoss: Bool, fileError: FileSystemError? = nil) {
+        (self.reported, self.isLoss, self.fileError) = (reported, isLoss, fileError)
+    }
 }

@@ -65,12 +65,12 @@ extension ObjectDataStoreError {
 
 extension BodyStoreError {
     package init(_ error: ObjectDataStoreError, reported: EngineError? = nil) {
-        self.reported = reported ?? EngineError(error)
+        let reported = reported ?? EngineError(error)
         switch error {
-        case .missing, .damaged: (isLoss, fileError) = (true, nil)
-        case .failed(let cause): (isLoss, fileError) = (cause.code == .io, cause)
-        case .noSpace(let cause), .tooManyOpenFiles(let cause): (isLoss, fileError) = (false, cause)
-        case .closed, .writerEnded: (isLoss, fileError) = (false, nil)
+        case .missing, .damaged: self.init(reported: reported, isLoss: true)
+        case .failed(let cause): self.init(reported: reported, isLoss: cause.code == .io, fileError: cause)
+        case .noSpace(let cause), .tooManyOpenFiles(let cause): self.init(reported: reported, isLoss: false, fileError: cause)
+        case .closed, .writerEnded: self.init(reported: reported, isLoss: false)
         }
     }
 }
