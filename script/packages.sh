@@ -48,17 +48,20 @@ require_swift() {
     return 1
 }
 
+# The compilers allocate heavily, and run faster with jemalloc on huge pages.
+swift_build() { LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always swift build "$@"; }
+
 # build_quietly ARGUMENT...: `swift build` with the arguments, showing how far it is; its output only when it fails.
 build_quietly() {
     local log status=0
     log=$(mktemp)
     if [[ -t 2 ]]; then
-        swift build "$@" 2>&1 | tee "$log" | while IFS= read -r line; do
+        swift_build "$@" 2>&1 | tee "$log" | while IFS= read -r line; do
             printf '\r\033[K%.100s' "$line" >&2
         done || status=$?
         printf '\r\033[K' >&2
     else
-        swift build "$@" >"$log" 2>&1 || status=$?
+        swift_build "$@" >"$log" 2>&1 || status=$?
     fi
     if ((status)); then cat "$log" >&2; fi
     rm -f "$log"
