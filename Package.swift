@@ -217,8 +217,8 @@ let package = Package(
         tests(
             "Tests/EnginesTests",
             [
-                "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "LogTestKit", "MetadataState",
-                "RandomTestKit", "Crypto", "Logging", "NIOCore",
+                "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore", "LogTestKit",
+                "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOPosix",
             ]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
         tests("Tests/GRPCAPITests", ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "SwiftProtobuf"]),
