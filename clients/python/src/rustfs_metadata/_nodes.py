@@ -111,6 +111,8 @@ class Nodes:
     ) -> None:
         if isinstance(endpoints, str) or not endpoints:
             raise ValueError("endpoints must be a list of at least one host:port")
+        if all(endpoint.startswith(("http://", "https://")) for endpoint in endpoints):
+            raise ValueError("endpoints must be host:port, without http:// or https://")
         keys = base64.b64encode(f"{access_key}:{secret_key}".encode()).decode()
         metadata = [("authorization", f"Basic {keys}")]
         if session_token:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import io
+import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
@@ -60,6 +62,8 @@ class Upload(Generic[Answer]):
                 try:
                     pieces = self._open() if pieces is None else pieces
                     piece = next(pieces, None)
+                    # A piece of the wrong type is the source's failure. gRPC would report it as an outage.
+                    message = type(self._head)(data=piece)
                 except Exception as error:
                     if self._goes_on(attempt):
                         self._failure = error
@@ -67,7 +71,7 @@ class Upload(Generic[Answer]):
             if piece is None:
                 self._goes_on(attempt, is_complete=True)
                 return
-            yield type(self._head)(data=piece)
+            yield message
 
     def _goes_on(self, attempt: int, *, is_touched: bool = False, is_complete: bool = False) -> bool:
         """Notes how far an attempt is, if it is the one under way."""
@@ -81,6 +85,8 @@ class Upload(Generic[Answer]):
 
 def _opener(source: bytes | BinaryIO | Iterable[bytes]) -> tuple[Callable[[], Iterator[bytes]], bool]:
     """What reads the source from its beginning, and whether that can be done more than once."""
+    if isinstance(source, (str, os.PathLike, io.TextIOBase)):
+        raise TypeError(f"source must be bytes, a file opened in binary mode, or an iterable of bytes, not {type(source).__name__}")
     if isinstance(source, (bytes, bytearray, memoryview)):
         view = memoryview(source).cast("B")
         return lambda: (bytes(view[start : start + _PIECE_BYTES_MAX]) for start in range(0, len(view), _PIECE_BYTES_MAX)), True

@@ -73,6 +73,8 @@ class Client:
 
     def set_bucket_versioning(self, bucket: str, versioning: Versioning, *, timeout: float | None = None) -> int:
         """`ENABLED` or `SUSPENDED`."""
+        if not isinstance(versioning, Versioning):
+            raise TypeError("versioning must be Versioning.ENABLED or Versioning.SUSPENDED")
         request = m.SetBucketVersioningRequest(bucket=bucket, versioning=versioning.name)
         return self._nodes.unary("SetBucketVersioning", request, m.SetBucketVersioningResponse, timeout).applied_index
 
@@ -257,6 +259,8 @@ class Client:
         """Every change in some buckets: after a position, from the oldest that is kept, or from now on.
 
         `prefixes`: only of keys that begin with one of them. `kinds`: only of these kinds."""
+        if after and not isinstance(after, Position):
+            raise TypeError("after must be a Position; Position.parse reads one from text")
         return Watch(self._nodes, m.WatchRequest(
             buckets=texts(buckets), prefixes=texts(prefixes), kinds=[kind.name for kind in kinds],
             after=after._message() if after else None, from_oldest=from_oldest))

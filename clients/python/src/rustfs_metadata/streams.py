@@ -68,7 +68,7 @@ class _Listing(_Stream[Item, Page]):
     def position(self) -> Position:
         """Watch from here, to follow what was listed. Raises RuntimeError until the iteration is over, and with `as_of`."""
         if self._position is None or self._items:
-            raise RuntimeError("A listing has its position when it has been read to its end. One with as_of has none.")
+            raise RuntimeError("Read the whole listing before using its position. A listing with as_of has no position.")
         return self._position
 
     def __next__(self) -> Item:

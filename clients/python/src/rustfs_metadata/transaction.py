@@ -22,6 +22,8 @@ def put_request(
     if isinstance(body, ExternalBody):
         external = m.ExternalBody(description=body.description, size=body.size, etag=body.etag)
         return m.PutObjectRequest(object=target, external=external)
+    if isinstance(body, (str, int)):
+        raise TypeError(f"body must be bytes, not {type(body).__name__}")
     return m.PutObjectRequest(object=target, data=bytes(body))
 
 
