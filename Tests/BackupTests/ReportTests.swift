@@ -22,7 +22,7 @@ struct ReportTests {
         let names = report.lines.map { String($0.prefix { $0 != " " }) }
         #expect(names == ["file", "id", "created", "of", "index", "digest", "content", "bodies", "store", "checked"])
         #expect(report.lines[3] == "of        a single node")
-        #expect(report.lines[7] == "bodies    1 of 300 bytes, in the file")
+        #expect(report.lines[7] == "bodies    1 (300 bytes), in the file")
         #expect(report.lines[9] == "checked   " + (isQuick ? "beginning and end only" : "all checksums match"))
     }
 
@@ -41,7 +41,7 @@ struct ReportTests {
         #expect(report.clusterId == "\(cluster.id)" && report.clusterVersion == cluster.version && report.term == cluster.term)
         #expect(report.lines[3] == "of        cluster \(cluster.id) (version \(cluster.version))")
         #expect(report.lines[4] == "index     \(header.index) of term \(cluster.term)")
-        #expect(report.lines[7] == "bodies    1 of 300000 bytes, not in the file")
+        #expect(report.lines[7] == "bodies    1 (300000 bytes), not in the file")
         let seconds = try Date(report.created, strategy: .iso8601).timeIntervalSince1970
         #expect(UInt64(seconds) == header.created / 1000)
     }

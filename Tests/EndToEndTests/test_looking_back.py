@@ -103,6 +103,8 @@ def test_what_cannot_be_answered_is_refused(cluster):
     for moment in (before, unversioned, index_of(enabled) - 1):
         status, code, response = listing(moment)
         assert (status, code) == (409, "InvalidBucketState") and "The earliest time that can be read is 20" in response["Error"]["Message"]
+        earliest = response["Error"]["Message"].split()[-1].rstrip(".")
+        assert client(node, as_of=earliest).list_objects_v2(Bucket="refused")["KeyCount"] == 1
     for moment in ("2999-01-01T00:00:00Z", "yesterday", index_of(enabled) + 1_000_000):
         assert listing(moment)[:2] == (400, "InvalidArgument")
     looking = client(node, as_of=now())

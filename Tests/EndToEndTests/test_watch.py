@@ -118,3 +118,4 @@ def test_the_command_follows(own_cluster):
         status, document = ask(node, "GET", f"/metadata/changes?after={after}")
         assert document["code"] == code, document
     assert rustfs_admin("watch", "--after", "x", "--from-oldest", node=node).code == 64
+    assert rustfs_admin("watch", "--after", "1-1-0", node=node).code == 1

@@ -39,7 +39,7 @@ extension ConfigurationReader {
         let isDefault = account.accessKey == ServerConfiguration.Account.defaultKey
         advise(
             .credentials, "\(path).\(isDefault ? "access_key" : "secret_key")",
-            "is public, because it is in the documentation: \(remedy)",
+            "is publicly known from the documentation: \(remedy)",
             dependingOn: ["\(path).access_key", "\(path).secret_key"])
     }
 

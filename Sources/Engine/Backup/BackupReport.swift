@@ -97,9 +97,9 @@ package struct BackupReport: Encodable, Hashable, Sendable {
             ("of", origin),
             ("index", "\(index)\(term)"),
             ("digest", "\(digest), schema \(schemaVersion)"),
-            ("content", "\(buckets) buckets, \(objects) objects, \(versions) versions of \(objectBytes) bytes"),
-            ("bodies", bodies == 0 ? "none" : "\(bodies) of \(bodyBytes) bytes, \(place)"),
-            ("store", "\(storeFiles) files of \(storeBytes) bytes"),
+            ("content", "\(buckets) buckets, \(objects) objects, \(versions) versions (\(objectBytes) bytes)"),
+            ("bodies", bodies == 0 ? "none" : "\(bodies) (\(bodyBytes) bytes), \(place)"),
+            ("store", "\(storeFiles) files (\(storeBytes) bytes)"),
             ("checked", verified ? "all checksums match" : "beginning and end only"),
         ]
         return rows.map { name, text in name + String(repeating: " ", count: Self.nameWidth - name.count) + text }

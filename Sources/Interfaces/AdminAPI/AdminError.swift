@@ -23,7 +23,8 @@ package struct AdminError: Error {
 
     package static func malformed(_ message: String) -> AdminError { AdminError(.badRequest, "MalformedRequest", message) }
 
-    static let notInCluster = AdminError(.notFound, "NotFound", "This node is not part of a cluster (engine_type: local).")
+    static let notInCluster = AdminError(
+        .notFound, "NotFound", "This node is not part of a cluster (engine_type: local). See /health/ready for its state.")
 }
 
 extension AdminError {
@@ -49,7 +50,7 @@ extension AdminError {
         case .notMember(let node):
             self.init(
                 .notFound, "NoSuchNode",
-                "Node \(node) is not a member of the cluster, or not a voter. Nothing was changed; GET /metadata/status lists the members."
+                "Node \(node) is not a member of the cluster, or not a voter. Nothing was changed; `rustfs-admin metadata status` lists the members."
             )
         case .identityTaken(let node, _):
             self.init(
@@ -69,7 +70,7 @@ extension AdminError {
         case .unreachable(let node):
             self.init(
                 .conflict, "NodeUnreachable",
-                "Node \(node) did not respond in time. Nothing was changed. It must be reachable at that address and run with metadata.replication.join: true, an empty data directory and all members in its list of nodes."
+                "Node \(node) did not respond in time. Nothing was changed. It must be reachable at that address and run with metadata.replication.join: true, an empty data directory and all members in its list of nodes. A node that was removed also needs a new id."
             )
         case .unsupportedVersion(let node, let version):
             self.init(
@@ -99,7 +100,7 @@ extension AdminError {
         case .transfer(.notVoter(let node)):
             self.init(
                 .notFound, "NoSuchNode",
-                "Node \(node) is not a voter and cannot become the leader. Nothing was changed; GET /metadata/status lists the members."
+                "Node \(node) is not a voter and cannot become the leader. Nothing was changed; `rustfs-admin metadata status` lists the members."
             )
         case .transfer(.inactive(let node)):
             self.init(

@@ -95,6 +95,7 @@ extension AccessClient {
     /// IAM deletes nothing on which something hangs.
     @discardableResult
     func delete(_ action: String, _ parameters: [String: String?]) async throws(AdminFailure) -> AccessValue {
-        try await call(action, parameters, hint: "Use --force to do that automatically.", if: "DeleteConflict")
+        try await call(
+            action, parameters, hint: "Use --force to remove everything that depends on it; see --help.", if: "DeleteConflict")
     }
 }

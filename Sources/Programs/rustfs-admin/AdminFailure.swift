@@ -32,7 +32,7 @@ enum AdminFailure: Error {
             case 401, 403, 421: .notPermitted
             case 400, 413, 415: .usage
             case 503: .unavailable
-            case 404, 405, 409, 500, 507: .refused
+            case 404, 405, 409, 410, 500, 507: .refused
             default: .badAnswer
             }
         }

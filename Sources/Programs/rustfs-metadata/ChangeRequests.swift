@@ -16,7 +16,9 @@ struct ChangeRequests: ChangeFeed {
     ) async throws(AdminError) -> ChangesDocument {
         var request = ListChanges(after: nil, buckets: bucket.map { [$0] } ?? [])
         if let token {
-            guard let place = FeedPosition(token) else { throw .malformed("The parameter 'after' is not a valid position.") }
+            guard let place = FeedPosition(token) else {
+                throw .malformed("The parameter 'after' must be a change's position.")
+            }
             (request.after, request.history) = (place.position, place.history)
         }
         do throws(EngineError) {

@@ -66,7 +66,7 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
         // From here on the node has all that was written before the rewind began, and other reads need not ask for that.
         guard try await engine.getBucket(bucket, read: .linearizable).versioning == .enabled else {
             throw EngineError(
-                .pastUnknown, "Versioning is not enabled on the bucket: a rewind would permanently delete versions.")
+                .pastUnknown, "Versioning is not enabled on the bucket, and a rewind requires it.")
         }
         var (candidates, next) = try await differences(after: marker)
         var page = Page()

@@ -69,7 +69,7 @@ extension MetadataReader {
         let end = CommitPosition(index: index, offset: .max)
         guard let history = try changeHistory() else { throw .failed(.olderMembers) }
         if request.history != 0, request.history != history.id {
-            throw .failed(.historyChanged, "the state was replaced: list it again, then watch from there")
+            throw .failed(.historyChanged, "the position is from another cluster or predates a restore: list again, then watch")
         }
         if let after = request.after, after.index > index {
             throw .failed(.invalidArgument, "the log has not reached index \(after.index) yet: it is at \(index)")

@@ -94,7 +94,8 @@ struct LookingBack {
                 return
             }
             guard time >= bucket.createdMilliseconds || futureDates?.isFuture(bucket.createdMilliseconds) == true else {
-                throw .pastUnknown("The bucket did not exist at that time.", from: bucket.createdMilliseconds)
+                throw .pastUnknown(
+                    "The bucket did not exist at that time.", from: start.map { max($0, bucket.createdMilliseconds) })
             }
             guard let start, time >= start else {
                 throw .pastUnknown("The bucket was not versioned then, or its versioning start is unknown.", from: start)
