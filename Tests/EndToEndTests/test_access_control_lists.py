@@ -270,7 +270,7 @@ def test_a_bucket_without_ownership_controls_has_lists(server, s3, bucket):
     assert error_of(lambda: s3.put_bucket_acl(Bucket=bucket, ACL="public-read"))[1] == "AccessControlListNotSupported"
 
 
-def test_ownership_controls_stay_while_a_member_would_misread_their_deletion(own_cluster):
+def test_deleting_ownership_controls_keeps_its_old_meaning_beside_older_members(own_cluster):
     cluster = own_cluster()
     cluster.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
     cluster.start()
@@ -278,8 +278,8 @@ def test_ownership_controls_stay_while_a_member_would_misread_their_deletion(own
     wait_until(lambda: cluster.nodes[0].status()["version"] == 8, 60, cluster.nodes[0].log)
     s3.create_bucket(Bucket="mixed", ObjectOwnership="ObjectWriter", CreateBucketConfiguration={"Tags": [{"Key": "a", "Value": "1"}]})
     assert s3.get_bucket_tagging(Bucket="mixed")["TagSet"] == [{"Key": "a", "Value": "1"}]
-    assert error_of(lambda: s3.delete_bucket_ownership_controls(Bucket="mixed"))[:2] == (503, "ServiceUnavailable")
-    assert s3.get_bucket_ownership_controls(Bucket="mixed")["OwnershipControls"]["Rules"] == [{"ObjectOwnership": "ObjectWriter"}]
+    s3.delete_bucket_ownership_controls(Bucket="mixed")
+    assert s3.get_bucket_ownership_controls(Bucket="mixed")["OwnershipControls"]["Rules"] == [{"ObjectOwnership": "BucketOwnerEnforced"}]
 
 
 def test_whom_a_list_lets_write_may_give_the_new_object_a_list(server, s3, bob, owned, ids):

@@ -138,15 +138,21 @@ extension S3Operations {
             return ownership
         }
         guard let asked else { throw .malformedXML }
+        return try await set(asked, request, status: .ok)
+    }
+
+    private func set(_ asked: ObjectOwnership, _ request: S3Request, status: HTTPResponseStatus) async throws(S3Error)
+        -> HTTPResponse
+    {
         if asked == .bucketOwnerEnforced, !(try await storedText(.accessControlList, request)).isEmpty {
             throw .aclWithEnforcedOwnership
         }
-        return try await store(.ownershipControls, asked.document, request, status: .ok)
+        return try await store(.ownershipControls, asked.document, request, status: status)
     }
 
     func deleteBucketOwnershipControls(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        // An older member would take the document for `BucketOwnerEnforced`, and decide requests differently.
-        guard engine.canStore(.widerPolicies) else { throw S3Error(EngineError.olderMembers) }
+        // An older member would misread the document, so until all are upgraded the call does what it does on those members.
+        guard engine.canStore(.widerPolicies) else { return try await set(.bucketOwnerEnforced, request, status: .noContent) }
         return try await store(.ownershipControls, ObjectOwnership.deletedDocument, request, status: .noContent)
     }
 
