@@ -1,7 +1,6 @@
 """gRPC checks attributes and uploads with its own code, which must keep S3's limits."""
 
 import pytest
-
 from support.rpc import Store, failure, messages
 
 

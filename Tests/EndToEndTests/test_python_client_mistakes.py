@@ -4,7 +4,6 @@ import io
 import pathlib
 
 import pytest
-
 from test_python_client import Client, connect
 
 
