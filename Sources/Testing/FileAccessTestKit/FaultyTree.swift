@@ -199,11 +199,11 @@ struct FaultyTree {
         switch change {
         case .write(let offset, let bytes):
             let end = offset + bytes.count
-            if content.count < end { content.append(contentsOf: repeatElement(0, count: end - content.count)) }
+            if content.count < end { content.append(contentsOf: [UInt8](repeating: 0, count: end - content.count)) }
             content.replaceSubrange(offset..<end, with: bytes)
         case .truncation(let count):
             if content.count > count { content.removeSubrange(count...) }
-            if content.count < count { content.append(contentsOf: repeatElement(0, count: count - content.count)) }
+            if content.count < count { content.append(contentsOf: [UInt8](repeating: 0, count: count - content.count)) }
         }
     }
 
