@@ -233,7 +233,7 @@ def test_leadership_goes_from_node_to_node_and_no_request_fails(own_cluster):
             target = cluster.node(turn % 3 + 1)
             asked = cluster.node((turn + 1) % 3 + 1)
             run = rustfs_admin("metadata", "transfer-leadership", "--to", target.number, node=asked)
-            assert run.code == 0 and run.out == f"Node {target.number} leads.\n", run
+            assert run.code == 0 and run.out == f"Node {target.number} is now the leader.\n", run
             assert cluster.wait_for_leader() is target
     assert load.failures == [], load.failures[:5]
 

@@ -168,7 +168,7 @@ def test_a_listing_has_no_position_before_its_end(client, bucket):
     for list_all in (client.list_objects, client.list_object_versions):
         listing = list_all(bucket)
         for _ in range(2):
-            with pytest.raises(RuntimeError, match="read to its end"):
+            with pytest.raises(RuntimeError, match="Read the whole listing"):
                 listing.position
             next(listing, None)
         assert listing.position.index > 0
