@@ -1,4 +1,5 @@
 import BodyIdentity
+import Engines
 import KeyValueStore
 import MetadataState
 
@@ -49,6 +50,7 @@ struct RestoredStore: Sendable {
         let transaction = store.makeTransaction()
         let hasRules = try snapshot.hasLifecycleRules()
         try BackupError.records { () throws(MetadataStoreFailure) in
+            machine.skipRevisions(ifAheadOf: LocalEngineConfiguration.systemClock())
             try machine.leaveCluster(in: transaction)
             guard hasRules else { return }
             var effects = ApplyEffects()

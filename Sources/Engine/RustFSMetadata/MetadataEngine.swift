@@ -23,6 +23,7 @@ public final class EngineCore: Sendable {
 
     let engine: any Engine
     let owner: Owner
+    let coordinator: Coordinator
     let exporter: BackupExporter
     let latencies = EngineLatencies()
     private let retention: Task<Void, Never>
@@ -45,10 +46,13 @@ public final class EngineCore: Sendable {
         let changes = ChangeRetention(configuration, isInCharge: isInCharge)
         let lifecycle = LifecycleWorker(
             logger: configuration.logger, skips: { _ in !configuration.appliesLifecycleRules }, isInCharge: isInCharge)
+        let coordinator = Coordinator(engine, logger: configuration.logger, isInCharge: isInCharge)
+        self.coordinator = coordinator
         retention = Task {
+            async let coordinating: Void = coordinator.run()
             async let expiring: Void = lifecycle.run(on: engine)
             await changes.run(on: engine)
-            await expiring
+            _ = await (expiring, coordinating)
         }
         closeEngine = close
     }

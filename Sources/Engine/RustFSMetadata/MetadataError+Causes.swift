@@ -17,7 +17,7 @@ extension MetadataError {
             case .bucketNotEmpty: .bucketNotEmpty
             case .noSuchKey: .noSuchKey
             case .noSuchVersion, .deleteMarker: .noSuchVersion
-            case .preconditionFailed: .preconditionFailed
+            case .preconditionFailed, .noSuchLease, .repeatedRequest: .preconditionFailed
             case .objectLocked, .invalidBucketState: .objectLocked
             case .quotaExceeded: .quotaExceeded
             case .changesExpired: .changesExpired

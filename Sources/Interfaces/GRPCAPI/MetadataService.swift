@@ -9,6 +9,7 @@ package import Telemetry
 package struct MetadataService<Engine: ObjectEngine>: Sendable {
     let authority: AccessAuthority<Engine>
     let objects: ObjectOperations<Engine>
+    let coordinator: Coordinator
     let limits: S3Limits
     let failures: FailureLog
     let changeTail = ChangeTail()
@@ -17,9 +18,11 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
     var access: AccessDecider<Engine> { objects.access }
 
     package init(
-        _ objects: ObjectOperations<Engine>, authority: AccessAuthority<Engine>, limits: S3Limits, failures: FailureLog
+        _ objects: ObjectOperations<Engine>, coordinator: Coordinator, authority: AccessAuthority<Engine>, limits: S3Limits,
+        failures: FailureLog
     ) {
         (self.objects, self.authority, self.limits, self.failures) = (objects, authority, limits, failures)
+        self.coordinator = coordinator
     }
 
     package static var name: String { "rustfs.metadata.v1.Metadata" }

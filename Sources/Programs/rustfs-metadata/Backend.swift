@@ -40,6 +40,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     let engine: Engine
     let exporter: BackupExporter
     let lifecycle: LifecycleWorker
+    let coordinator: Coordinator
     let keys: KeyManager
 
     private let keyUpkeep: Task<Void, Never>
@@ -76,6 +77,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         lifecycle = LifecycleWorker(
             day: service.lifecycleDay, logger: logger, skips: { !isEnabled || readThrough.contains($0) },
             isInCharge: { engine.isInCharge })
+        coordinator = Coordinator(engine, logger: logger) { engine.isInCharge }
         service.webIdentities = WebIdentities(configuration.openID, logger: logger)
         service.notificationTargets = EventTargets(configuration)
         if let replication = configuration.metadata.replication { service.readConsistency = ReadLevel(replication) }

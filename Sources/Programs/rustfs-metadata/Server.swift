@@ -191,6 +191,7 @@ private struct Node: Service {
                 await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
             }
             let expiry = Task { await backend.lifecycle.run(on: backend.engine) }
+            let coordination = Task { await backend.coordinator.run() }
             let deliveries = DeliveryFigures()
             server.metrics.registerNotifications(deliveries)
             let notifier = Notifier(
@@ -198,7 +199,9 @@ private struct Node: Service {
             ) { backend.engine.isInCharge }
             let notification = Task { await notifier.run(EventTargets(configuration).all) }
             defer {
-                for task in [sampling, retention, expiry, notification, creation, keyWatch, renewal, watch] { task.cancel() }
+                for task in [sampling, retention, expiry, coordination, notification, creation, keyWatch, renewal, watch] {
+                    task.cancel()
+                }
             }
             status.setServing(true)
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
@@ -350,7 +353,8 @@ extension Node {
         grpc.limits.messageByteCountMax = 2 * MetadataOperation.transactionByteCountMax
         let shared = backend.s3Handler
         let metadata = MetadataService(
-            shared.operations.objects, authority: shared.authority, limits: shared.configuration.limits,
+            shared.operations.objects, coordinator: backend.coordinator, authority: shared.authority,
+            limits: shared.configuration.limits,
             failures: shared.failures)
         let health = GRPCHealth(["": .serving, MetadataService<LocalEngine>.name: .serving])
         let server = GRPCServer(

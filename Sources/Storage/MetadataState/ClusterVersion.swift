@@ -34,8 +34,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let swapsBucketTags = ClusterVersion(9)
     /// Lifecycle rules, object lock, encryption and quotas.
     package static let controls = ClusterVersion(10)
+    /// Revisions, leases, the queue of released external bodies, and request ids.
+    package static let coordination = ClusterVersion(11)
     /// What this build knows.
-    package static let newest = ClusterVersion(10)
+    package static let newest = ClusterVersion(11)
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 

@@ -42,6 +42,10 @@ package struct EngineError: Error, Sendable, Equatable, CustomStringConvertible 
         /// Object lock needs versioning.
         case invalidBucketState
         case quotaExceeded
+        /// The lease has ended, never existed, or belongs to another caller.
+        case noSuchLease
+        /// Another attempt at the same request has been made, or has taken this one's place. See `RequestRecord`.
+        case repeatedRequest
         /// The request is beyond a limit of the service (parts, metadata size).
         case limitExceeded
         /// The stored bytes are damaged or could not be read. Never reported as absence.
@@ -71,6 +75,8 @@ package struct EngineError: Error, Sendable, Equatable, CustomStringConvertible 
     package var deleteMarker: ObjectVersionID?
     /// With `.deleteMarker`, `.noSuchKey`: when that marker was written (milliseconds UTC). See `.pastUnknown`, too.
     package var lastModifiedMilliseconds: UInt64?
+    /// After a failed condition: the object's revision, or 0 if it does not exist.
+    package var revision: UInt64?
 
     /// It is not known whether the write was made.
     package var isOutcomeUnknown: Bool { code == .unknownOutcome || code == .unknownTimeout }

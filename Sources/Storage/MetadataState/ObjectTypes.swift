@@ -248,6 +248,9 @@ package struct ObjectInfo: Hashable, Sendable {
     package var parts: [ObjectPart]
     /// The bytes are elsewhere: what is kept here describes them (`VersionBody.external`).
     package var isExternal = false
+    package var revision: UInt64 = 0
+    /// The lease that it is attached to, or 0.
+    package var lease: UInt64 = 0
     /// If it is encrypted, `size` is that of the plaintext, but the engine's readers return the ciphertext.
     package var protection: ObjectProtection?
 
@@ -268,6 +271,16 @@ package struct ObjectInfo: Hashable, Sendable {
         self.owner = owner
         self.bucketVersioning = bucketVersioning
         self.parts = parts
+    }
+}
+
+extension ObjectInfo {
+    /// One for each of `parts` if they are external, and otherwise none. - Parameter bytes: what a reader returns as its body.
+    package func partDescriptions(in bytes: ByteBuffer?) throws(EngineError) -> [[UInt8]] {
+        guard isExternal, !parts.isEmpty, let bytes else { return [] }
+        do { return try ExternalParts.descriptions(in: bytes.readableBytesSpan) } catch {
+            throw EngineError(.corruption, error.description)
+        }
     }
 }
 
@@ -349,4 +362,12 @@ package struct BucketTotals: Hashable, Sendable {
         self.versionCount = versionCount
         self.byteCount = byteCount
     }
+}
+
+/// A version with its body, if that is small.
+package struct SmallObject: Hashable, Sendable {
+    /// It has `parts` only together with `bytes`.
+    package var info: ObjectInfo
+    /// As stored: ciphertext if the version is encrypted, and the description if it is external. Nil: too large, or not asked for.
+    package var bytes: ByteBuffer?
 }

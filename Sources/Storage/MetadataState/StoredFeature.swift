@@ -6,12 +6,15 @@ package enum StoredFeature: Sendable {
     case widerPolicies
     /// Lifecycle rules and their events, object lock, encryption and quotas.
     case controls
+    /// Revisions, leases, the queue of released external bodies, and request ids.
+    case coordination
 
     package var neededVersion: ClusterVersion {
         switch self {
         case .moreChecksums: .moreChecksums
         case .widerPolicies: .widerPolicies
         case .controls: .controls
+        case .coordination: .coordination
         }
     }
 }

@@ -48,6 +48,10 @@ extension S3Error {
         case .objectLocked: self = .accessDenied("Access Denied because object protected by object lock.")
         case .lockNotEnabled: self.init("InvalidRequest", .badRequest, "Bucket is missing Object Lock Configuration")
         case .invalidBucketState: self.init("InvalidBucketState", .conflict, error.detail)
+        case .noSuchLease:
+            self.init("NoSuchLease", .notFound, "The lease has expired, was revoked, or belongs to another caller.")
+        case .repeatedRequest:
+            self.init("RequestSuperseded", .conflict, "Another attempt with the same request id has taken over.")
         case .quotaExceeded: self.init("QuotaExceeded", .forbidden, "Nothing was stored: \(error.detail).", details: named)
         case .accessChanged:
             self = .accessChanged

@@ -23,7 +23,7 @@ extension S3Error {
             .checksumMismatch, .invalidArgument, .keyTooLong, .invalidKey, .limitExceeded, .corruption,
             .ioError, .noSpace, .unavailable, .unknownOutcome, .staleRead, .timeout, .unknownTimeout,
             .notImplemented, .idempotencyMismatch, .rolledBack, .changesExpired, .historyChanged, .pastUnknown, .objectLocked,
-            .lockNotEnabled, .invalidBucketState, .quotaExceeded:
+            .lockNotEnabled, .invalidBucketState, .quotaExceeded, .noSuchLease, .repeatedRequest:
             break
         }
     }

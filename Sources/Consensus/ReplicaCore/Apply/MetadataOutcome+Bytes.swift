@@ -9,6 +9,10 @@ package enum OutcomeCode {
     package static let put: UInt8 = 1
     package static let deleted: UInt8 = 2
     package static let uploadCreated: UInt8 = 3
+    /// A revision follows, and then the put, the deletion or the refusal that it belongs to.
+    package static let revised: UInt8 = 4
+    package static let number: UInt8 = 5
+    package static let read: UInt8 = 6
     /// A refusal, in place of a reply.
     package static let refused: UInt8 = 255
 
@@ -27,7 +31,7 @@ package enum OutcomeCode {
         (.keyTooLong, 16), (.invalidKey, 17), (.limitExceeded, 18), (.corruption, 19), (.ioError, 20), (.noSpace, 21),
         (.unavailable, 22), (.unknownOutcome, 23), (.staleRead, 24), (.timeout, 25),
         (.accessChanged, 26), (.rolledBack, 27), (.idempotencyMismatch, 28), (.objectLocked, 29), (.lockNotEnabled, 30),
-        (.invalidBucketState, 31), (.quotaExceeded, 32),
+        (.invalidBucketState, 31), (.quotaExceeded, 32), (.noSuchLease, 33), (.repeatedRequest, 34),
     ]
 
     static func number(of code: EngineError.Code) -> UInt8 {
@@ -55,18 +59,34 @@ extension [UInt8] {
         switch result {
         case .success(.done): append(OutcomeCode.done)
         case .success(.put(let put)):
+            if put.revision != 0 { append(revision: put.revision) }
             append(OutcomeCode.put)
             append(put)
         case .success(.deleted(let deleted)):
+            if deleted.revision != 0 { append(revision: deleted.revision) }
             append(OutcomeCode.deleted)
             append(deleted.versionID)
             append(deleted.isDeleteMarker ? 1 : 0)
         case .success(.uploadCreated(let upload)):
             append(OutcomeCode.uploadCreated)
             append(upload.position)
+        case .success(.number(let number)):
+            append(OutcomeCode.number)
+            appendLittleEndian(number)
+        case .success(.read(let read)):
+            append(OutcomeCode.read)
+            appendBlob(read?.encode() ?? [])
         case .failure(let error):
+            if let revision = error.revision { append(revision: revision) }
             append(OutcomeCode.refused)
             append(error)
+        }
+    }
+
+    private mutating func append(revision: UInt64) {
+        append(addingCapacity: 9) { room in
+            room.append(OutcomeCode.revised)
+            room.appendLittleEndian(revision)
         }
     }
 
@@ -127,13 +147,35 @@ extension BytesReader {
     }
 
     private mutating func readResult() throws(DecodingFault) -> Result<MetadataReply, EngineError> {
-        switch try readUInt8() {
+        let code = try readUInt8()
+        guard code == OutcomeCode.revised else { return try readResult(code) }
+        let revision = try readUInt64()
+        switch try readResult(readUInt8()) {
+        case .success(.put(var put)) where revision != 0:
+            put.revision = revision
+            return .success(.put(put))
+        case .success(.deleted(var deleted)) where revision != 0:
+            deleted.revision = revision
+            return .success(.deleted(deleted))
+        case .failure(var error):
+            error.revision = revision
+            return .failure(error)
+        default: throw .invalid(field: "revision")
+        }
+    }
+
+    private mutating func readResult(_ code: UInt8) throws(DecodingFault) -> Result<MetadataReply, EngineError> {
+        switch code {
         case OutcomeCode.done: return .success(.done)
         case OutcomeCode.put: return .success(.put(try readPut()))
         case OutcomeCode.deleted:
             let version = try readVersionID()
             return .success(.deleted(DeleteObjectResult(versionID: version, isDeleteMarker: try readBool("delete marker"))))
         case OutcomeCode.uploadCreated: return .success(.uploadCreated(UploadID(position: try readPosition())))
+        case OutcomeCode.number: return .success(.number(try readUInt64()))
+        case OutcomeCode.read:
+            let bytes = try readBlob("read", max: 2 * ReadResult.byteCountMax)
+            do { return .success(.read(try ReadResult(document: bytes))) } catch { throw .invalid(field: "read") }
         case OutcomeCode.refused: return .failure(try readError())
         case let code: throw .unknownCode(field: "reply", code: UInt64(code))
         }

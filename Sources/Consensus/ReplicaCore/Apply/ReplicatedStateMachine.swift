@@ -50,6 +50,7 @@ package struct ReplicatedStateMachine {
             position.map({ $0.index.rawValue == metadata.appliedIndex }) ?? true
         else { throw .damaged(RecordDamage("position", "it does not match the applied index, or records are missing")) }
         term = position?.term ?? .zero
+        self.metadata.coordinates = cluster?.version ?? .first >= .coordination
     }
 
     package var appliedIndex: LogIndex { LogIndex(metadata.appliedIndex) }
@@ -165,8 +166,10 @@ package struct ReplicatedStateMachine {
     // MARK: Another state
 
     /// The metadata of another store, in which nothing of what replication keeps is written yet.
-    mutating func adopt(_ metadata: MetadataStateMachine) {
-        self.metadata = metadata
+    mutating func adopt(_ metadata: MetadataStateMachine, in transaction: some KeyValueTransaction) throws(MetadataStoreFailure)
+    {
+        let old = exchange(&self.metadata, with: metadata)
+        try self.metadata.continueCoordination(of: old, in: transaction)
         clusterContribution = nil
         restoreContribution = nil
         sessions.forgetStored()
@@ -431,6 +434,7 @@ package struct ReplicatedStateMachine {
             metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction)
         }
         record.version = version
+        metadata.coordinates = version >= .coordination
         write(record, in: transaction)
         report.version = version
     }

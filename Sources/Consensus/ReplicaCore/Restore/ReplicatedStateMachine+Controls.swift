@@ -10,17 +10,7 @@ extension ReplicatedStateMachine {
         _ report: inout ApplyReport
     ) throws(MetadataStoreFailure) {
         guard restore.preparation?.hasNewLock == false else { return }
-        let changes: [MetadataChange] =
-            switch operation.payload {
-            case .change(let change): [change]
-            case .batchOps(let changes), .transaction(let changes): changes
-            }
-        let results: [Result<MetadataReply, EngineError>] =
-            switch outcome {
-            case .change(let result): [result]
-            case .batch(let results): results
-            }
-        for (change, result) in zip(changes, results) {
+        for (change, result) in zip(operation.payload.changes, outcome.results) {
             guard case .success(let reply) = result, try Self.hasLocked(change, reply, transaction) else { continue }
             restore.preparation?.hasNewLock = true
             return writeRestore(in: transaction, &report)

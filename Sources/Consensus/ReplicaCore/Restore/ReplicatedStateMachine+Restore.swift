@@ -65,7 +65,7 @@ extension ReplicatedStateMachine {
             }
             try metadata.leaveCluster(in: transaction)
             try metadata.keepAbandonedBodies(of: old, in: transaction)
-            adopt(metadata)
+            try adopt(metadata, in: transaction)
         } catch { throw .store(error) }
         restore.preparation = nil
         restore.unsettled.append(RestoreState.Unsettled(index: entry.index, file: replacement.file))

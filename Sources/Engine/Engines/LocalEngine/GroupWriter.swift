@@ -135,6 +135,8 @@ final class GroupWriter: Sendable {
 
     private func commit(_ group: ArraySlice<PendingWrite>, _ machine: inout MetadataStateMachine) -> GroupResult {
         let transaction = store.makeTransaction()
+        // A single node always follows the newest rules.
+        machine.coordinates = true
         var effects = ApplyEffects()
         var outcomes: [MetadataOutcome] = []
         outcomes.reserveCapacity(group.count)

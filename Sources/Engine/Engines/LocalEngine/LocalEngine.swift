@@ -117,6 +117,7 @@ package final class LocalEngine: CoordinatedEngine {
 
     package var time: TimeBounds { TimeBounds(clock: clock()) }
     package var hasOneClock: Bool { true }
+    package var leaderLink: (any LeaderLink)? { nil }
 
     package func canStore(_ feature: StoredFeature) -> Bool { true }
 

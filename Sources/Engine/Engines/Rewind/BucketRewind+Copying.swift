@@ -50,8 +50,12 @@ extension BucketRewind {
         let upload = MultipartUploadReference(bucket: bucket, key: key, uploadID: id)
         do throws(EngineError) {
             var offset: UInt64 = 0
+            var descriptions = try info.partDescriptions(in: reader.inlineBytes)[...]
             for part in info.parts {
-                let body = try await copy(part.size, at: offset, of: info, reader)
+                let body: VersionBody =
+                    if let description = descriptions.popFirst() {
+                        .external(description: ByteBuffer(bytes: description), length: part.size)
+                    } else { try await copy(part.size, at: offset, of: info, reader) }
                 offset += body.byteCount
                 try await engine.write(
                     PutPart(

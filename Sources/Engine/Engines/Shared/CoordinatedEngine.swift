@@ -16,6 +16,8 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
     /// Whether `time` comes from a single clock, which nothing can outvote.
     var hasOneClock: Bool { get }
     var deadlines: DeadlineClock { get }
+    /// Nil on a single node.
+    var leaderLink: (any LeaderLink)? { get }
 
     /// Calls `completion` once, when the write is durable and in the published view, or has failed; on a thread that must not be
     /// kept. A write that was refused by the state has an outcome, too. An eventual write has none if it is only durable on the

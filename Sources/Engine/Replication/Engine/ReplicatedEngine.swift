@@ -146,6 +146,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     package var time: TimeBounds { clocks.time }
     package var hasOneClock: Bool { clocks.isAlone }
+    package var leaderLink: (any LeaderLink)? { nil }
 
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
     package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
@@ -159,7 +160,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         do throws(EngineError) { try space.admit(payload) } catch { return completion(.failure(error)) }
-        if node.clusterVersion < payload.neededVersion {
+        let version = node.clusterVersion
+        if version < payload.neededVersion || version < .coordination && payload.cause?.request != nil {
             return completion(.failure(.olderMembers))
         }
         let level = consistency == .eventual ? .eventual : writeLevel

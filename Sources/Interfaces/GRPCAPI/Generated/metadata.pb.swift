@@ -8,14 +8,17 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// Buckets, objects and their metadata for programs: what the S3 endpoint has, with transactions, a change feed, and bodies that the
-/// caller keeps itself. docs/grpc.md has the first steps.
+/// An API for buckets, objects and their metadata. It serves the same data as the S3 endpoint, and adds transactions, a change
+/// feed, and bodies that the caller stores itself. See docs/grpc.md to get started.
 ///
-/// Every call may go to any node. A call names its caller in the header `authorization`, as HTTP's Basic: an access key and its secret key.
-/// The policies of IAM and of buckets decide, by the same actions as for S3.
+/// Any node accepts any call. Callers authenticate with HTTP Basic credentials, an access key and its secret key, in the
+/// `authorization` header. IAM and bucket policies authorize each call, using the same actions as S3.
 ///
-/// Errors have a google.rpc.ErrorInfo whose `reason` is the code that S3 has for it (`NoSuchKey`, `PreconditionFailed`), and whose
-/// `domain` is "rustfs.metadata".
+/// Errors carry a google.rpc.ErrorInfo whose `reason` is the S3 error code (such as `NoSuchKey` or `PreconditionFailed`) and
+/// whose `domain` is "rustfs.metadata".
+///
+/// A write may carry the header `x-rustfs-request-id`, with a unique text of up to 128 bytes. It then takes effect only once, at
+/// whichever nodes it is retried, and a retry returns the original response. Number the retries from 1 in `x-rustfs-attempt`.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials
@@ -34,15 +37,16 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
-/// When a write is answered.
+/// Controls when a write is acknowledged.
 package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIterable {
   package typealias RawValue = Int
 
-  /// When it is durable on a quorum, and applied.
+  /// The write is acknowledged once it is durable on a quorum and has been applied.
   case strong // = 0
 
-  /// When it is durable on the leader, which may lose it; `modified_ms` and `applied_index` say nothing of it then. Writes for which
-  /// docs/consistency.md does not allow that are strong, and so are those of a transaction.
+  /// The write is acknowledged once it is durable on the leader, and can still be lost. `modified_ms` and `applied_index` in the
+  /// response do not describe such a write. Writes in a transaction are always strong, as are the other exceptions in
+  /// docs/consistency.md.
   case eventual // = 1
   case UNRECOGNIZED(Int)
 
@@ -74,18 +78,19 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
 
 }
 
-/// A place in the log. Places of one history can be compared. Keep it as it is, to go on from there at any node.
+/// A position in the log. Positions from the same history are comparable. Store a position unchanged to resume from it on any
+/// node.
 package nonisolated struct RPCPosition: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Another one after the state was replaced by a backup's. 0: not known.
+  /// Identifies the history, which changes when the state is restored from a backup. 0 means unknown.
   package var history: UInt64 = 0
 
   package var index: UInt64 = 0
 
-  /// Of several changes in one entry.
+  /// Distinguishes between several changes in the same log entry.
   package var offset: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -93,7 +98,7 @@ package nonisolated struct RPCPosition: Sendable {
   package init() {}
 }
 
-/// Which state a read may answer from. Without it: linearizable.
+/// Controls how fresh a read must be. Reads are linearizable by default.
 package nonisolated struct RPCReadOptions: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -103,7 +108,7 @@ package nonisolated struct RPCReadOptions: Sendable {
 
   package var maxStalenessMs: UInt32 = 0
 
-  /// The state must contain this entry of the log, for example that of a write elsewhere.
+  /// The read must reflect at least this log index, for example the index of a write made through another node.
   package var minIndex: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -114,10 +119,10 @@ package nonisolated struct RPCReadOptions: Sendable {
     /// Sees every write that was acknowledged before the read began.
     case linearizable // = 0
 
-    /// Sees every write that was acknowledged longer ago than `max_staleness_ms`.
+    /// Sees every write that was acknowledged more than `max_staleness_ms` ago.
     case boundedStaleness // = 1
 
-    /// Whatever the node has. It needs no quorum.
+    /// Reads the node's current state, and does not require a quorum.
     case eventual // = 2
     case UNRECOGNIZED(Int)
 
@@ -155,7 +160,7 @@ package nonisolated struct RPCReadOptions: Sendable {
   package init() {}
 }
 
-/// A moment of the past. The bucket must have had versioning then.
+/// A point in the past. The bucket must have had versioning enabled at that point.
 package nonisolated struct RPCMoment: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -163,7 +168,7 @@ package nonisolated struct RPCMoment: Sendable {
 
   package var moment: RPCMoment.OneOf_Moment? = nil
 
-  /// What was written by then, by the clocks of the nodes that took the writes.
+  /// Selects the writes made up to this time, according to the clocks of the nodes that accepted them.
   package var timeMs: UInt64 {
     get {
       if case .timeMs(let v)? = moment {return v}
@@ -172,7 +177,7 @@ package nonisolated struct RPCMoment: Sendable {
     set {moment = .timeMs(newValue)}
   }
 
-  /// Right after this entry of the log.
+  /// Selects the state immediately after this log entry.
   package var index: UInt64 {
     get {
       if case .index(let v)? = moment {return v}
@@ -184,9 +189,9 @@ package nonisolated struct RPCMoment: Sendable {
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Moment: Equatable, Sendable {
-    /// What was written by then, by the clocks of the nodes that took the writes.
+    /// Selects the writes made up to this time, according to the clocks of the nodes that accepted them.
     case timeMs(UInt64)
-    /// Right after this entry of the log.
+    /// Selects the state immediately after this log entry.
     case index(UInt64)
 
   }
@@ -215,10 +220,10 @@ package nonisolated struct RPCBucket: Sendable {
 
   package var name: String = String()
 
-  /// Milliseconds since 1970, UTC, as all times here.
+  /// In milliseconds since 1970 (UTC), like all times in this API.
   package var createdMs: UInt64 = 0
 
-  /// The canonical id of the account.
+  /// The canonical id of the owning account.
   package var owner: String = String()
 
   package var versioning: RPCBucket.Versioning = .unversioned
@@ -365,7 +370,7 @@ package nonisolated struct RPCListBucketsRequest: Sendable {
 
   package var prefix: String = String()
 
-  /// Names after this one.
+  /// Lists only names that sort after this one.
   package var startAfter: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -380,7 +385,7 @@ package nonisolated struct RPCListBucketsResponse: Sendable {
 
   package var buckets: [RPCBucket] = []
 
-  /// Not empty: more follow. Give it back as `start_after`.
+  /// Set if more buckets follow. Pass it as `start_after` in the next request.
   package var nextStartAfter: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -395,7 +400,7 @@ package nonisolated struct RPCSetBucketVersioningRequest: Sendable {
 
   package var bucket: String = String()
 
-  /// ENABLED or SUSPENDED.
+  /// Must be ENABLED or SUSPENDED.
   package var versioning: RPCBucket.Versioning = .unversioned
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -415,21 +420,34 @@ package nonisolated struct RPCSetBucketVersioningResponse: Sendable {
   package init() {}
 }
 
-/// What has to be so for a write. Without any of it the write is unconditional.
+/// Preconditions for a write. If none is set, the write is unconditional.
 package nonisolated struct RPCConditions: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// There must be no object.
+  /// The object must not exist.
   package var ifAbsent: Bool = false
 
-  /// The object must have one of these ETags, which are at most 16. `*`: it must be there.
+  /// The object must have one of these ETags (at most 16). `*` requires only that the object exists.
   package var ifMatch: [String] = []
+
+  /// The object must have this revision. 0 requires that it does not exist. When any condition fails, `metadata["revision"]` in
+  /// the ErrorInfo gives the current revision.
+  package var ifRevision: UInt64 {
+    get {_ifRevision ?? 0}
+    set {_ifRevision = newValue}
+  }
+  /// Returns true if `ifRevision` has been explicitly set.
+  package var hasIfRevision: Bool {self._ifRevision != nil}
+  /// Clears the value of `ifRevision`. Subsequent reads from it will return its default value.
+  package mutating func clearIfRevision() {self._ifRevision = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _ifRevision: UInt64? = nil
 }
 
 package nonisolated struct RPCAttributes: Sendable {
@@ -449,10 +467,10 @@ package nonisolated struct RPCAttributes: Sendable {
 
   package var expires: String = String()
 
-  /// Names in lower case. Clients of S3 see them as `x-amz-meta-…`.
+  /// Names are lowercase. S3 clients see these entries as `x-amz-meta-…` headers.
   package var userMetadata: Dictionary<String,String> = [:]
 
-  /// Answers have them only for callers that may read tags.
+  /// Responses include tags only if the caller is allowed to read them.
   package var tags: [RPCTag] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -460,21 +478,59 @@ package nonisolated struct RPCAttributes: Sendable {
   package init() {}
 }
 
-/// A body that the caller keeps in a store of its own. Clients of S3 see the object, and cannot read it.
+/// A body that the caller keeps in its own store. S3 clients can see the object but cannot read its body.
 package nonisolated struct RPCExternalBody: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Whatever that store needs: a path, a layout, a URL. 1 byte to 64 KiB.
+  /// Any data that the caller's store needs, such as a path, a layout or a URL. From 1 byte to 64 KiB. Within an account,
+  /// equal descriptions stand for the same body, which is released when the last object or part with it is gone.
   package var description_p: Data = Data()
 
   package var size: UInt64 = 0
 
-  /// 32 hexadecimal digits in lower case, perhaps with `-N` for N parts. It is what conditions compare.
+  /// 32 lowercase hexadecimal digits, optionally followed by `-N` for N parts. Conditions are compared with this value.
   package var etag: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// A body of up to 128 KiB, or the description of an external one, as in GetObjectResponse.
+package nonisolated struct RPCContent: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var body: RPCContent.OneOf_Body? = nil
+
+  package var data: Data {
+    get {
+      if case .data(let v)? = body {return v}
+      return Data()
+    }
+    set {body = .data(newValue)}
+  }
+
+  package var external: Data {
+    get {
+      if case .external(let v)? = body {return v}
+      return Data()
+    }
+    set {body = .external(newValue)}
+  }
+
+  package var externalParts: [RPCExternalBody] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Body: Equatable, Sendable {
+    case data(Data)
+    case external(Data)
+
+  }
 
   package init() {}
 }
@@ -507,6 +563,12 @@ package nonisolated struct RPCObjectToPut: Sendable {
   /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
   package mutating func clearConditions() {self._conditions = nil}
 
+  /// Attaches the object to one of the caller's leases. A later put without a lease detaches it.
+  package var lease: UInt64 = 0
+
+  /// The modification time to record, which must not be in the future. 0 means now. Requires `s3:ReplicateObject`.
+  package var modifiedMs: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -515,45 +577,51 @@ package nonisolated struct RPCObjectToPut: Sendable {
   fileprivate var _conditions: RPCConditions? = nil
 }
 
-package nonisolated struct RPCPutObjectRequest: Sendable {
+package nonisolated struct RPCPutObjectRequest: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var object: RPCObjectToPut {
-    get {_object ?? RPCObjectToPut()}
-    set {_object = newValue}
+    get {_storage._object ?? RPCObjectToPut()}
+    set {_uniqueStorage()._object = newValue}
   }
   /// Returns true if `object` has been explicitly set.
-  package var hasObject: Bool {self._object != nil}
+  package var hasObject: Bool {_storage._object != nil}
   /// Clears the value of `object`. Subsequent reads from it will return its default value.
-  package mutating func clearObject() {self._object = nil}
+  package mutating func clearObject() {_uniqueStorage()._object = nil}
 
-  package var body: RPCPutObjectRequest.OneOf_Body? = nil
+  package var body: OneOf_Body? {
+    get {return _storage._body}
+    set {_uniqueStorage()._body = newValue}
+  }
 
-  /// At most 128 KiB: larger ones go by UploadObject.
+  /// At most 128 KiB. Use UploadObject for larger bodies.
   package var data: Data {
     get {
-      if case .data(let v)? = body {return v}
+      if case .data(let v)? = _storage._body {return v}
       return Data()
     }
-    set {body = .data(newValue)}
+    set {_uniqueStorage()._body = .data(newValue)}
   }
 
   package var external: RPCExternalBody {
     get {
-      if case .external(let v)? = body {return v}
+      if case .external(let v)? = _storage._body {return v}
       return RPCExternalBody()
     }
-    set {body = .external(newValue)}
+    set {_uniqueStorage()._body = .external(newValue)}
   }
 
-  package var consistency: RPCWriteConsistency = .strong
+  package var consistency: RPCWriteConsistency {
+    get {_storage._consistency}
+    set {_uniqueStorage()._consistency = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Body: Equatable, Sendable {
-    /// At most 128 KiB: larger ones go by UploadObject.
+    /// At most 128 KiB. Use UploadObject for larger bodies.
     case data(Data)
     case external(RPCExternalBody)
 
@@ -561,7 +629,7 @@ package nonisolated struct RPCPutObjectRequest: Sendable {
 
   package init() {}
 
-  fileprivate var _object: RPCObjectToPut? = nil
+  fileprivate var _storage = unsafe _StorageClass.defaultInstance
 }
 
 package nonisolated struct RPCUploadObjectRequest: Sendable {
@@ -603,58 +671,97 @@ package nonisolated struct RPCPutObjectResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// `null` in a bucket that keeps no versions.
+  /// `null` in an unversioned bucket.
   package var versionID: String = String()
 
   package var etag: String = String()
 
   package var modifiedMs: UInt64 = 0
 
-  /// Ask another node for at least this index (`ReadOptions.min_index`), to see the write there. 0: there is no other node.
+  /// Pass this index as `ReadOptions.min_index` to see the write on another node. 0 means that there are no other nodes.
   package var appliedIndex: UInt64 = 0
+
+  /// 0 if the write is eventual.
+  package var revision: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
 
-package nonisolated struct RPCObject: Sendable {
+package nonisolated struct RPCObject: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var bucket: String = String()
+  package var bucket: String {
+    get {_storage._bucket}
+    set {_uniqueStorage()._bucket = newValue}
+  }
 
-  package var key: String = String()
+  package var key: String {
+    get {_storage._key}
+    set {_uniqueStorage()._key = newValue}
+  }
 
-  package var versionID: String = String()
+  package var versionID: String {
+    get {_storage._versionID}
+    set {_uniqueStorage()._versionID = newValue}
+  }
 
-  package var etag: String = String()
+  package var etag: String {
+    get {_storage._etag}
+    set {_uniqueStorage()._etag = newValue}
+  }
 
-  package var size: UInt64 = 0
+  package var size: UInt64 {
+    get {_storage._size}
+    set {_uniqueStorage()._size = newValue}
+  }
 
-  package var modifiedMs: UInt64 = 0
+  package var modifiedMs: UInt64 {
+    get {_storage._modifiedMs}
+    set {_uniqueStorage()._modifiedMs = newValue}
+  }
 
-  /// The canonical id of the account.
-  package var owner: String = String()
+  /// The canonical id of the owning account.
+  package var owner: String {
+    get {_storage._owner}
+    set {_uniqueStorage()._owner = newValue}
+  }
 
   package var attributes: RPCAttributes {
-    get {_attributes ?? RPCAttributes()}
-    set {_attributes = newValue}
+    get {_storage._attributes ?? RPCAttributes()}
+    set {_uniqueStorage()._attributes = newValue}
   }
   /// Returns true if `attributes` has been explicitly set.
-  package var hasAttributes: Bool {self._attributes != nil}
+  package var hasAttributes: Bool {_storage._attributes != nil}
   /// Clears the value of `attributes`. Subsequent reads from it will return its default value.
-  package mutating func clearAttributes() {self._attributes = nil}
+  package mutating func clearAttributes() {_uniqueStorage()._attributes = nil}
 
-  /// The bytes are elsewhere.
-  package var isExternal: Bool = false
+  /// True if the body is kept in an external store.
+  package var isExternal: Bool {
+    get {_storage._isExternal}
+    set {_uniqueStorage()._isExternal = newValue}
+  }
+
+  /// Grows with every change to the object, and never repeats.
+  package var revision: UInt64 {
+    get {_storage._revision}
+    set {_uniqueStorage()._revision = newValue}
+  }
+
+  /// The lease that the object is attached to, or 0.
+  package var lease: UInt64 {
+    get {_storage._lease}
+    set {_uniqueStorage()._lease = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _attributes: RPCAttributes? = nil
+  fileprivate var _storage = unsafe _StorageClass.defaultInstance
 }
 
 package nonisolated struct RPCGetObjectRequest: Sendable {
@@ -666,7 +773,7 @@ package nonisolated struct RPCGetObjectRequest: Sendable {
 
   package var key: String = String()
 
-  /// Empty: the newest version.
+  /// If empty, the latest version is returned.
   package var versionID: String = String()
 
   package var read: RPCReadOptions {
@@ -678,10 +785,10 @@ package nonisolated struct RPCGetObjectRequest: Sendable {
   /// Clears the value of `read`. Subsequent reads from it will return its default value.
   package mutating func clearRead() {self._read = nil}
 
-  /// Leave the body out.
+  /// Omits the body from the response.
   package var withoutBody: Bool = false
 
-  /// The version that was the newest then. Not together with `version_id`.
+  /// Reads the version that was the latest at that point. Cannot be combined with `version_id`.
   package var asOf: RPCMoment {
     get {_asOf ?? RPCMoment()}
     set {_asOf = newValue}
@@ -699,46 +806,46 @@ package nonisolated struct RPCGetObjectRequest: Sendable {
   fileprivate var _asOf: RPCMoment? = nil
 }
 
-package nonisolated struct RPCGetObjectResponse: @unchecked Sendable {
+package nonisolated struct RPCGetObjectResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var object: RPCObject {
-    get {_storage._object ?? RPCObject()}
-    set {_uniqueStorage()._object = newValue}
+    get {_object ?? RPCObject()}
+    set {_object = newValue}
   }
   /// Returns true if `object` has been explicitly set.
-  package var hasObject: Bool {_storage._object != nil}
+  package var hasObject: Bool {self._object != nil}
   /// Clears the value of `object`. Subsequent reads from it will return its default value.
-  package mutating func clearObject() {_uniqueStorage()._object = nil}
+  package mutating func clearObject() {self._object = nil}
 
-  package var body: OneOf_Body? {
-    get {return _storage._body}
-    set {_uniqueStorage()._body = newValue}
-  }
+  package var body: RPCGetObjectResponse.OneOf_Body? = nil
 
-  /// The whole body. Neither of the two: it is larger than 128 KiB, and DownloadObject has it.
+  /// The whole body. If the body is larger than 128 KiB, neither field is set; use DownloadObject to read it.
   package var data: Data {
     get {
-      if case .data(let v)? = _storage._body {return v}
+      if case .data(let v)? = body {return v}
       return Data()
     }
-    set {_uniqueStorage()._body = .data(newValue)}
+    set {body = .data(newValue)}
   }
 
   package var external: Data {
     get {
-      if case .external(let v)? = _storage._body {return v}
+      if case .external(let v)? = body {return v}
       return Data()
     }
-    set {_uniqueStorage()._body = .external(newValue)}
+    set {body = .external(newValue)}
   }
+
+  /// Set instead of `body` if the object was assembled from external parts.
+  package var externalParts: [RPCExternalBody] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Body: Equatable, Sendable {
-    /// The whole body. Neither of the two: it is larger than 128 KiB, and DownloadObject has it.
+    /// The whole body. If the body is larger than 128 KiB, neither field is set; use DownloadObject to read it.
     case data(Data)
     case external(Data)
 
@@ -746,7 +853,7 @@ package nonisolated struct RPCGetObjectResponse: @unchecked Sendable {
 
   package init() {}
 
-  fileprivate var _storage = unsafe _StorageClass.defaultInstance
+  fileprivate var _object: RPCObject? = nil
 }
 
 package nonisolated struct RPCDownloadObjectRequest: Sendable {
@@ -771,10 +878,10 @@ package nonisolated struct RPCDownloadObjectRequest: Sendable {
 
   package var offset: UInt64 = 0
 
-  /// 0: to the end.
+  /// 0 reads to the end of the body.
   package var length: UInt64 = 0
 
-  /// The version that was the newest then. Not together with `version_id`.
+  /// Reads the version that was the latest at that point. Cannot be combined with `version_id`.
   package var asOf: RPCMoment {
     get {_asOf ?? RPCMoment()}
     set {_asOf = newValue}
@@ -835,7 +942,7 @@ package nonisolated struct RPCDeleteObjectRequest: Sendable {
 
   package var key: String = String()
 
-  /// Not empty: this version goes for good.
+  /// If set, this version is permanently deleted.
   package var versionID: String = String()
 
   package var conditions: RPCConditions {
@@ -861,12 +968,15 @@ package nonisolated struct RPCDeleteObjectResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The version that was deleted, or the delete marker that was made.
+  /// The version that was deleted, or the delete marker that was created.
   package var versionID: String = String()
 
   package var isDeleteMarker: Bool = false
 
   package var appliedIndex: UInt64 = 0
+
+  /// The revision of the deletion itself. 0 if nothing changed, or if the write is eventual.
+  package var revision: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -882,10 +992,10 @@ package nonisolated struct RPCRenameObjectRequest: Sendable {
 
   package var key: String = String()
 
-  /// An object that has this key is replaced.
+  /// Any existing object with this key is replaced.
   package var newKey: String = String()
 
-  /// Of the object that is renamed.
+  /// Conditions on the object being renamed.
   package var conditions: RPCConditions {
     get {_conditions ?? RPCConditions()}
     set {_conditions = newValue}
@@ -895,7 +1005,7 @@ package nonisolated struct RPCRenameObjectRequest: Sendable {
   /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
   package mutating func clearConditions() {self._conditions = nil}
 
-  /// Of what is at the new key.
+  /// Conditions on the object at the new key.
   package var newKeyConditions: RPCConditions {
     get {_newKeyConditions ?? RPCConditions()}
     set {_newKeyConditions = newValue}
@@ -918,7 +1028,7 @@ package nonisolated struct RPCRenameObjectResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Of the object at its new key. `null` in a bucket that keeps no versions.
+  /// The version id of the object at its new key, or `null` in an unversioned bucket.
   package var versionID: String = String()
 
   package var etag: String = String()
@@ -926,6 +1036,8 @@ package nonisolated struct RPCRenameObjectResponse: Sendable {
   package var modifiedMs: UInt64 = 0
 
   package var appliedIndex: UInt64 = 0
+
+  package var revision: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -939,14 +1051,14 @@ package nonisolated struct RPCRenamePrefixRequest: Sendable {
 
   package var bucket: String = String()
 
-  /// At least 1 byte. At most 1,000 objects have it, with 20,000 parts, and with bodies of at most 128 KiB that have 7 MiB together. Larger
-  /// bodies do not count. Where policies decide, it is 500 objects.
+  /// Must not be empty. It may match at most 1,000 objects, or 500 if policies have to be evaluated. Those objects may have
+  /// 20,000 parts in total, and their bodies of 128 KiB or less may total 7 MiB. Larger bodies do not count toward that size.
   package var prefix: String = String()
 
-  /// In its place. No new key may begin with `prefix`.
+  /// Replaces `prefix` in each key. No resulting key may start with `prefix`.
   package var newPrefix: String = String()
 
-  /// There must be no object at any of the new keys. Without it, objects are replaced.
+  /// Requires that none of the new keys exists. Otherwise, existing objects are replaced.
   package var ifAbsent: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -959,7 +1071,7 @@ package nonisolated struct RPCRenamePrefixResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Objects that were renamed. 0: none had the prefix.
+  /// The number of objects renamed, which is 0 if no key had the prefix.
   package var count: UInt32 = 0
 
   package var appliedIndex: UInt64 = 0
@@ -982,9 +1094,21 @@ package nonisolated struct RPCSetObjectTagsRequest: Sendable {
 
   package var tags: [RPCTag] = []
 
+  /// Cannot be combined with `version_id`.
+  package var conditions: RPCConditions {
+    get {_conditions ?? RPCConditions()}
+    set {_conditions = newValue}
+  }
+  /// Returns true if `conditions` has been explicitly set.
+  package var hasConditions: Bool {self._conditions != nil}
+  /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
+  package mutating func clearConditions() {self._conditions = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _conditions: RPCConditions? = nil
 }
 
 package nonisolated struct RPCSetObjectTagsResponse: Sendable {
@@ -993,6 +1117,8 @@ package nonisolated struct RPCSetObjectTagsResponse: Sendable {
   // methods supported on all messages.
 
   package var appliedIndex: UInt64 = 0
+
+  package var revision: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1008,13 +1134,13 @@ package nonisolated struct RPCListObjectsRequest: Sendable {
 
   package var prefix: String = String()
 
-  /// With one, keys that have it behind the prefix are shown as one common prefix.
+  /// If set, keys that contain the delimiter after the prefix are grouped into common prefixes.
   package var delimiter: String = String()
 
-  /// Keys after this one.
+  /// Lists only keys that sort after this one.
   package var startAfter: String = String()
 
-  /// 0: all.
+  /// 0 means no limit.
   package var limit: UInt64 = 0
 
   package var read: RPCReadOptions {
@@ -1026,7 +1152,7 @@ package nonisolated struct RPCListObjectsRequest: Sendable {
   /// Clears the value of `read`. Subsequent reads from it will return its default value.
   package mutating func clearRead() {self._read = nil}
 
-  /// The bucket as it was then.
+  /// Lists the bucket as it was at that point.
   package var asOf: RPCMoment {
     get {_asOf ?? RPCMoment()}
     set {_asOf = newValue}
@@ -1035,6 +1161,9 @@ package nonisolated struct RPCListObjectsRequest: Sendable {
   package var hasAsOf: Bool {self._asOf != nil}
   /// Clears the value of `asOf`. Subsequent reads from it will return its default value.
   package mutating func clearAsOf() {self._asOf = nil}
+
+  /// Sets `content` in the entries.
+  package var withBodies: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1053,7 +1182,8 @@ package nonisolated struct RPCListObjectsResponse: Sendable {
 
   package var commonPrefixes: [String] = []
 
-  /// In the last message: watch from here, to follow what was listed. With `as_of` there is none.
+  /// Set in the last message, unless the request has `as_of`. Watch from this position to receive every change after the
+  /// listing.
   package var position: RPCPosition {
     get {_position ?? RPCPosition()}
     set {_position = newValue}
@@ -1078,9 +1208,25 @@ package nonisolated struct RPCListObjectsResponse: Sendable {
 
     package var modifiedMs: UInt64 = 0
 
+    package var revision: UInt64 = 0
+
+    package var lease: UInt64 = 0
+
+    /// With `with_bodies`: present if the body is small or external, and the caller is allowed to read it.
+    package var content: RPCContent {
+      get {_content ?? RPCContent()}
+      set {_content = newValue}
+    }
+    /// Returns true if `content` has been explicitly set.
+    package var hasContent: Bool {self._content != nil}
+    /// Clears the value of `content`. Subsequent reads from it will return its default value.
+    package mutating func clearContent() {self._content = nil}
+
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
+
+    fileprivate var _content: RPCContent? = nil
   }
 
   package init() {}
@@ -1099,10 +1245,10 @@ package nonisolated struct RPCListObjectVersionsRequest: Sendable {
 
   package var delimiter: String = String()
 
-  /// Versions of keys after this one.
+  /// Lists only versions of keys that sort after this one.
   package var startAfter: String = String()
 
-  /// 0: all.
+  /// 0 means no limit.
   package var limit: UInt64 = 0
 
   package var read: RPCReadOptions {
@@ -1130,7 +1276,7 @@ package nonisolated struct RPCListObjectVersionsResponse: Sendable {
 
   package var commonPrefixes: [String] = []
 
-  /// In the last message: watch from here, to follow what was listed.
+  /// Set in the last message. Watch from this position to receive every change after the listing.
   package var position: RPCPosition {
     get {_position ?? RPCPosition()}
     set {_position = newValue}
@@ -1153,7 +1299,7 @@ package nonisolated struct RPCListObjectVersionsResponse: Sendable {
 
     package var isLatest: Bool = false
 
-    /// It has neither an ETag nor a size.
+    /// A delete marker has neither an ETag nor a size.
     package var isDeleteMarker: Bool = false
 
     package var etag: String = String()
@@ -1161,6 +1307,8 @@ package nonisolated struct RPCListObjectVersionsResponse: Sendable {
     package var size: UInt64 = 0
 
     package var modifiedMs: UInt64 = 0
+
+    package var revision: UInt64 = 0
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1198,7 +1346,7 @@ package nonisolated struct RPCPart: Sendable {
 
   package var etag: String = String()
 
-  /// A completion does not look at it.
+  /// Ignored by CompleteMultipartUpload.
   package var size: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1223,6 +1371,9 @@ package nonisolated struct RPCCreateMultipartUploadRequest: Sendable {
   package var hasAttributes: Bool {self._attributes != nil}
   /// Clears the value of `attributes`. Subsequent reads from it will return its default value.
   package mutating func clearAttributes() {self._attributes = nil}
+
+  /// The modification time to record, which must not be in the future. 0 means now. Requires `s3:ReplicateObject`.
+  package var modifiedMs: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1301,11 +1452,22 @@ package nonisolated struct RPCUploadPartRequest: Sendable {
 
     package var number: UInt32 = 0
 
+    /// The part is kept in the caller's own store, and no `data` follows. Either all parts of an object are external, or none.
+    package var external: RPCExternalBody {
+      get {_external ?? RPCExternalBody()}
+      set {_external = newValue}
+    }
+    /// Returns true if `external` has been explicitly set.
+    package var hasExternal: Bool {self._external != nil}
+    /// Clears the value of `external`. Subsequent reads from it will return its default value.
+    package mutating func clearExternal() {self._external = nil}
+
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package init() {}
 
     fileprivate var _upload: RPCMultipartUpload? = nil
+    fileprivate var _external: RPCExternalBody? = nil
   }
 
   package init() {}
@@ -1348,7 +1510,7 @@ package nonisolated struct RPCCompleteMultipartUploadRequest: Sendable {
   /// Clears the value of `upload`. Subsequent reads from it will return its default value.
   package mutating func clearUpload() {self._upload = nil}
 
-  /// In the order of their numbers.
+  /// Must be sorted by part number.
   package var parts: [RPCPart] = []
 
   package var conditions: RPCConditions {
@@ -1359,6 +1521,9 @@ package nonisolated struct RPCCompleteMultipartUploadRequest: Sendable {
   package var hasConditions: Bool {self._conditions != nil}
   /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
   package mutating func clearConditions() {self._conditions = nil}
+
+  /// Attaches the object to one of the caller's leases. A later put without a lease detaches it.
+  package var lease: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1453,7 +1618,7 @@ package nonisolated struct RPCListMultipartUploadsRequest: Sendable {
 
   package var prefix: String = String()
 
-  /// Uploads after this one.
+  /// Lists only uploads that sort after this one.
   package var startAfter: RPCMultipartUpload {
     get {_startAfter ?? RPCMultipartUpload()}
     set {_startAfter = newValue}
@@ -1487,7 +1652,7 @@ package nonisolated struct RPCListMultipartUploadsResponse: Sendable {
 
   package var uploads: [RPCListMultipartUploadsResponse.Entry] = []
 
-  /// More follow: give the last one back as `start_after`.
+  /// True if more uploads follow. Pass the last upload as `start_after` in the next request.
   package var isTruncated: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1518,7 +1683,7 @@ package nonisolated struct RPCListMultipartUploadsResponse: Sendable {
   package init() {}
 }
 
-/// What has to be so of an object. It changes nothing.
+/// A precondition on an object. A check changes nothing.
 package nonisolated struct RPCCheck: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1537,10 +1702,10 @@ package nonisolated struct RPCCheck: Sendable {
   /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
   package mutating func clearConditions() {self._conditions = nil}
 
-  /// Not empty: the newest version must be this one.
+  /// If set, this must be the latest version.
   package var versionID: String = String()
 
-  /// The object must have these, perhaps among others.
+  /// The object must have these tags, and may have others.
   package var tags: [RPCTag] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1550,8 +1715,9 @@ package nonisolated struct RPCCheck: Sendable {
   fileprivate var _conditions: RPCConditions? = nil
 }
 
-/// Replaces what is said of an object's bytes, as S3's copy onto itself does: bytes and tags stay; storage class, redirect and access
-/// control list go. Not in a bucket whose versioning is enabled: put a new version there.
+/// Replaces an object's attributes, like copying an object onto itself in S3. The body and tags are kept, while the storage
+/// class, redirect and access control list are removed. Not allowed in a bucket that has versioning enabled; put a new version
+/// instead.
 package nonisolated struct RPCSetAttributes: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1561,10 +1727,10 @@ package nonisolated struct RPCSetAttributes: Sendable {
 
   package var key: String = String()
 
-  /// That the object must have.
+  /// The ETag that the object must have.
   package var etag: String = String()
 
-  /// Without tags.
+  /// Must not contain tags.
   package var attributes: RPCAttributes {
     get {_attributes ?? RPCAttributes()}
     set {_attributes = newValue}
@@ -1574,11 +1740,38 @@ package nonisolated struct RPCSetAttributes: Sendable {
   /// Clears the value of `attributes`. Subsequent reads from it will return its default value.
   package mutating func clearAttributes() {self._attributes = nil}
 
+  package var conditions: RPCConditions {
+    get {_conditions ?? RPCConditions()}
+    set {_conditions = newValue}
+  }
+  /// Returns true if `conditions` has been explicitly set.
+  package var hasConditions: Bool {self._conditions != nil}
+  /// Clears the value of `conditions`. Subsequent reads from it will return its default value.
+  package mutating func clearConditions() {self._conditions = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _attributes: RPCAttributes? = nil
+  fileprivate var _conditions: RPCConditions? = nil
+}
+
+/// Reads an object as it is at this point of the transaction. The reads of one transaction may total 1 MiB.
+package nonisolated struct RPCGet: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  package var key: String = String()
+
+  package var withoutBody: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct RPCOperation: Sendable {
@@ -1628,6 +1821,14 @@ package nonisolated struct RPCOperation: Sendable {
     set {operation = .setAttributes(newValue)}
   }
 
+  package var get: RPCGet {
+    get {
+      if case .get(let v)? = operation {return v}
+      return RPCGet()
+    }
+    set {operation = .get(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Operation: Equatable, Sendable {
@@ -1636,6 +1837,7 @@ package nonisolated struct RPCOperation: Sendable {
     case delete(RPCDeleteObjectRequest)
     case setTags(RPCSetObjectTagsRequest)
     case setAttributes(RPCSetAttributes)
+    case get(RPCGet)
 
   }
 
@@ -1647,8 +1849,8 @@ package nonisolated struct RPCCommitRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// At most 1,000, with bodies of 7 MiB together. Each sees what those before it did. One whose right depends on the object's tags or owner
-  /// counts twice.
+  /// At most 1,000 operations, whose bodies may total 7 MiB. Each operation sees the effects of those before it. An operation
+  /// counts twice if its authorization depends on the object's tags or owner.
   package var operations: [RPCOperation] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1661,7 +1863,8 @@ package nonisolated struct RPCCommitResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// One for each operation. If one is refused, the call fails with its error, and `metadata["operation"]` of the ErrorInfo has its place.
+  /// One result per operation. If an operation is rejected, the call fails with its error, and `metadata["operation"]` in the
+  /// ErrorInfo gives its index.
   package var results: [RPCCommitResponse.Result] = []
 
   package var appliedIndex: UInt64 = 0
@@ -1691,11 +1894,25 @@ package nonisolated struct RPCCommitResponse: Sendable {
       set {result = .delete(newValue)}
     }
 
+    /// It has no `object` if the key has none.
+    package var get: RPCGetObjectResponse {
+      get {
+        if case .get(let v)? = result {return v}
+        return RPCGetObjectResponse()
+      }
+      set {result = .get(newValue)}
+    }
+
+    /// The revision that the operation made or read. 0 for a check.
+    package var revision: UInt64 = 0
+
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
     package nonisolated enum OneOf_Result: Equatable, Sendable {
       case put(RPCPutObjectResponse)
       case delete(RPCDeleteObjectResponse)
+      /// It has no `object` if the key has none.
+      case get(RPCGetObjectResponse)
 
     }
 
@@ -1710,8 +1927,8 @@ package nonisolated struct RPCWatchRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Changes after this place. Without it: from now on. If they are not kept any more, the call fails with `ChangesExpired`, and
-  /// `metadata["oldest_index"]` of the ErrorInfo says from where on they are.
+  /// Starts after this position. By default, the watch starts with the next change. If the changes are no longer retained, the
+  /// call fails with `ChangesExpired`, and `metadata["oldest_index"]` in the ErrorInfo gives the oldest index still available.
   package var after: RPCPosition {
     get {_after ?? RPCPosition()}
     set {_after = newValue}
@@ -1721,21 +1938,25 @@ package nonisolated struct RPCWatchRequest: Sendable {
   /// Clears the value of `after`. Subsequent reads from it will return its default value.
   package mutating func clearAfter() {self._after = nil}
 
-  /// From the oldest change that is kept, if there is no `after`.
+  /// Starts from the oldest retained change. Ignored if `after` is set.
   package var fromOldest: Bool = false
 
-  /// At least one. Buckets times prefixes are at most 100.
+  /// At least one bucket is required. The number of buckets times the number of prefixes must not exceed 100.
   package var buckets: [String] = []
 
-  /// Changes of keys that begin with one of them. None: of all keys, and of the buckets themselves.
+  /// Reports only changes to keys that start with one of these prefixes. If empty, the watch reports changes to all keys and to
+  /// the buckets themselves.
   package var prefixes: [String] = []
 
-  /// How long there may be silence. Then a message without changes says how far the feed has come. The first one comes at once.
-  /// 0: 10 seconds. At least 100 ms.
+  /// After this long without a message, the server sends one without changes to report the feed's position. The first message is
+  /// sent immediately. 0 selects the default of 10 seconds, and values below 100 ms are raised to 100 ms.
   package var progressIntervalMs: UInt32 = 0
 
-  /// None: all kinds.
+  /// If empty, all kinds are reported.
   package var kinds: [RPCChange.Kind] = []
+
+  /// Sets `content` in the changes.
+  package var withBodies: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1764,7 +1985,7 @@ package nonisolated struct RPCChange: Sendable {
 
   package var bucket: String = String()
 
-  /// Empty: the change is one of the bucket.
+  /// Empty if the change affects the bucket itself.
   package var key: String = String()
 
   package var versionID: String = String()
@@ -1773,11 +1994,28 @@ package nonisolated struct RPCChange: Sendable {
 
   package var etag: String = String()
 
-  /// Only for callers that may read the tags of that key.
+  /// Included only if the caller is allowed to read the tags of this key.
   package var tags: [RPCTag] = []
 
-  /// Who did it: the id of a user or a session, or an account's canonical id.
+  /// Who made the change: the id of a user or a session, or the canonical id of an account.
   package var actor: String = String()
+
+  /// 0 for a change to the bucket itself.
+  package var revision: UInt64 = 0
+
+  /// With `with_bodies`: as in a listing. It is also absent if the version has been changed or removed since, in which case a
+  /// later change follows.
+  package var content: RPCContent {
+    get {_content ?? RPCContent()}
+    set {_content = newValue}
+  }
+  /// Returns true if `content` has been explicitly set.
+  package var hasContent: Bool {self._content != nil}
+  /// Clears the value of `content`. Subsequent reads from it will return its default value.
+  package mutating func clearContent() {self._content = nil}
+
+  /// The object was deleted because its lease ended.
+  package var leaseEnded: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1786,13 +2024,13 @@ package nonisolated struct RPCChange: Sendable {
     case unknown // = 0
     case objectCreated // = 1
 
-    /// For good.
+    /// The object or version was permanently deleted.
     case objectDeleted // = 2
     case deleteMarkerCreated // = 3
     case tagsChanged // = 4
     case accessControlListChanged // = 5
 
-    /// What is said of the bytes, and not the bytes.
+    /// The object's attributes changed, but its body did not.
     case metadataChanged // = 6
     case bucketCreated // = 7
     case bucketDeleted // = 8
@@ -1854,6 +2092,7 @@ package nonisolated struct RPCChange: Sendable {
   package init() {}
 
   fileprivate var _position: RPCPosition? = nil
+  fileprivate var _content: RPCContent? = nil
 }
 
 package nonisolated struct RPCWatchResponse: Sendable {
@@ -1863,7 +2102,7 @@ package nonisolated struct RPCWatchResponse: Sendable {
 
   package var changes: [RPCChange] = []
 
-  /// Everything up to here was told: go on after it.
+  /// All changes up to this position have been delivered. Pass it as `after` to resume.
   package var position: RPCPosition {
     get {_position ?? RPCPosition()}
     set {_position = newValue}
@@ -1878,6 +2117,254 @@ package nonisolated struct RPCWatchResponse: Sendable {
   package init() {}
 
   fileprivate var _position: RPCPosition? = nil
+}
+
+package nonisolated struct RPCReleasedBody: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var id: UInt64 = 0
+
+  /// The key that referred to it last.
+  package var key: String = String()
+
+  package var description_p: Data = Data()
+
+  package var size: UInt64 = 0
+
+  package var releasedMs: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCListReleasedBodiesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  /// Lists only bodies with a greater id.
+  package var after: UInt64 = 0
+
+  /// At most 1,000, which 0 also selects. A response may have fewer even though more follow.
+  package var limit: UInt32 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCListReleasedBodiesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bodies: [RPCReleasedBody] = []
+
+  /// The number of bodies in the bucket's whole queue.
+  package var queueLength: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCAcknowledgeReleasedBodiesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  /// At most 1,000. Ids that are not in the queue are ignored.
+  package var ids: [UInt64] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCAcknowledgeReleasedBodiesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The number of bodies that this call removed from the queue.
+  package var count: UInt32 = 0
+
+  package var appliedIndex: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCGrantLeaseRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// From 1 second to 30 days.
+  package var ttlMs: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCGrantLeaseResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var lease: UInt64 = 0
+
+  package var ttlMs: UInt64 = 0
+
+  package var appliedIndex: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCKeepAliveRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// At most 1,000.
+  package var leases: [UInt64] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCKeepAliveResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var results: [RPCKeepAliveResponse.Result] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct Result: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var lease: UInt64 = 0
+
+    /// The lease lasts at least this long from when the request was sent. 0 means that there is no such lease.
+    package var ttlMs: UInt64 = 0
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
+}
+
+package nonisolated struct RPCRevokeLeaseRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var lease: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCRevokeLeaseResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The number of objects deleted.
+  package var count: UInt32 = 0
+
+  package var appliedIndex: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCGetLeaseRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var lease: UInt64 = 0
+
+  package var withObjects: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCGetLeaseResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// As it was granted.
+  package var ttlMs: UInt64 = 0
+
+  package var remainingMs: UInt64 = 0
+
+  package var objects: [RPCGetLeaseResponse.AttachedObject] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct AttachedObject: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var bucket: String = String()
+
+    package var key: String = String()
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
+}
+
+package nonisolated struct RPCGetFeaturesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCGetFeaturesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Revisions, leases, released bodies and request ids are available. Once true, it stays true.
+  package var coordination: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -2443,7 +2930,7 @@ nonisolated extension RPCSetBucketVersioningResponse: SwiftProtobuf.Message, Swi
 
 nonisolated extension RPCConditions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Conditions"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}if_absent\0\u{3}if_match\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}if_absent\0\u{3}if_match\0\u{3}if_revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2453,24 +2940,33 @@ nonisolated extension RPCConditions: SwiftProtobuf.Message, SwiftProtobuf._Messa
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBoolField(value: &self.ifAbsent) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.ifMatch) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self._ifRevision) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.ifAbsent != false {
       try visitor.visitSingularBoolField(value: self.ifAbsent, fieldNumber: 1)
     }
     if !self.ifMatch.isEmpty {
       try visitor.visitRepeatedStringField(value: self.ifMatch, fieldNumber: 2)
     }
+    try { if let v = self._ifRevision {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCConditions, rhs: RPCConditions) -> Bool {
     if lhs.ifAbsent != rhs.ifAbsent {return false}
     if lhs.ifMatch != rhs.ifMatch {return false}
+    if lhs._ifRevision != rhs._ifRevision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2581,9 +3077,71 @@ nonisolated extension RPCExternalBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
+nonisolated extension RPCContent: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Content"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}data\0\u{1}external\0\u{3}external_parts\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.body != nil {try decoder.handleConflictingOneOf()}
+          self.body = .data(v)
+        }
+      }()
+      case 2: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.body != nil {try decoder.handleConflictingOneOf()}
+          self.body = .external(v)
+        }
+      }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.externalParts) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    switch self.body {
+    case .data?: try {
+      guard case .data(let v)? = self.body else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 1)
+    }()
+    case .external?: try {
+      guard case .external(let v)? = self.body else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+    }()
+    case nil: break
+    }
+    if !self.externalParts.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.externalParts, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCContent, rhs: RPCContent) -> Bool {
+    if lhs.body != rhs.body {return false}
+    if lhs.externalParts != rhs.externalParts {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension RPCObjectToPut: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectToPut"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}attributes\0\u{1}conditions\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}attributes\0\u{1}conditions\0\u{1}lease\0\u{3}modified_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2595,6 +3153,8 @@ nonisolated extension RPCObjectToPut: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._attributes) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._conditions) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
       default: break
       }
     }
@@ -2617,6 +3177,12 @@ nonisolated extension RPCObjectToPut: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try { if let v = self._conditions {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 5)
+    }
+    if self.modifiedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.modifiedMs, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2625,6 +3191,8 @@ nonisolated extension RPCObjectToPut: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.key != rhs.key {return false}
     if lhs._attributes != rhs._attributes {return false}
     if lhs._conditions != rhs._conditions {return false}
+    if lhs.lease != rhs.lease {return false}
+    if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2634,69 +3202,109 @@ nonisolated extension RPCPutObjectRequest: SwiftProtobuf.Message, SwiftProtobuf.
   package static let protoMessageName: String = _protobuf_package + ".PutObjectRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}object\0\u{1}data\0\u{1}external\0\u{1}consistency\0")
 
+  fileprivate class _StorageClass {
+    var _object: RPCObjectToPut? = nil
+    var _body: RPCPutObjectRequest.OneOf_Body?
+    var _consistency: RPCWriteConsistency = .strong
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _object = source._object
+      _body = source._body
+      _consistency = source._consistency
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._object) }()
-      case 2: try {
-        var v: Data?
-        try decoder.decodeSingularBytesField(value: &v)
-        if let v = v {
-          if self.body != nil {try decoder.handleConflictingOneOf()}
-          self.body = .data(v)
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._object) }()
+        case 2: try {
+          var v: Data?
+          try decoder.decodeSingularBytesField(value: &v)
+          if let v = v {
+            if _storage._body != nil {try decoder.handleConflictingOneOf()}
+            _storage._body = .data(v)
+          }
+        }()
+        case 3: try {
+          var v: RPCExternalBody?
+          var hadOneofValue = false
+          if let current = _storage._body {
+            hadOneofValue = true
+            if case .external(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._body = .external(v)
+          }
+        }()
+        case 4: try { try decoder.decodeSingularEnumField(value: &_storage._consistency) }()
+        default: break
         }
-      }()
-      case 3: try {
-        var v: RPCExternalBody?
-        var hadOneofValue = false
-        if let current = self.body {
-          hadOneofValue = true
-          if case .external(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.body = .external(v)
-        }
-      }()
-      case 4: try { try decoder.decodeSingularEnumField(value: &self.consistency) }()
-      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._object {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    switch self.body {
-    case .data?: try {
-      guard case .data(let v)? = self.body else { preconditionFailure() }
-      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
-    }()
-    case .external?: try {
-      guard case .external(let v)? = self.body else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case nil: break
-    }
-    if self.consistency != .strong {
-      try visitor.visitSingularEnumField(value: self.consistency, fieldNumber: 4)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._object {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      switch _storage._body {
+      case .data?: try {
+        guard case .data(let v)? = _storage._body else { preconditionFailure() }
+        try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+      }()
+      case .external?: try {
+        guard case .external(let v)? = _storage._body else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      }()
+      case nil: break
+      }
+      if _storage._consistency != .strong {
+        try visitor.visitSingularEnumField(value: _storage._consistency, fieldNumber: 4)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCPutObjectRequest, rhs: RPCPutObjectRequest) -> Bool {
-    if lhs._object != rhs._object {return false}
-    if lhs.body != rhs.body {return false}
-    if lhs.consistency != rhs.consistency {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._object != rhs_storage._object {return false}
+        if _storage._body != rhs_storage._body {return false}
+        if _storage._consistency != rhs_storage._consistency {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2766,7 +3374,7 @@ nonisolated extension RPCUploadObjectRequest: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension RPCPutObjectResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutObjectResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{1}etag\0\u{3}modified_ms\0\u{3}applied_index\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{1}etag\0\u{3}modified_ms\0\u{3}applied_index\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2778,6 +3386,7 @@ nonisolated extension RPCPutObjectResponse: SwiftProtobuf.Message, SwiftProtobuf
       case 2: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -2796,6 +3405,9 @@ nonisolated extension RPCPutObjectResponse: SwiftProtobuf.Message, SwiftProtobuf
     if self.appliedIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 4)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2804,6 +3416,7 @@ nonisolated extension RPCPutObjectResponse: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.etag != rhs.etag {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2811,73 +3424,139 @@ nonisolated extension RPCPutObjectResponse: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension RPCObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Object"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0\u{1}owner\0\u{1}attributes\0\u{3}is_external\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0\u{1}owner\0\u{1}attributes\0\u{3}is_external\0\u{1}revision\0\u{1}lease\0")
+
+  fileprivate class _StorageClass {
+    var _bucket: String = String()
+    var _key: String = String()
+    var _versionID: String = String()
+    var _etag: String = String()
+    var _size: UInt64 = 0
+    var _modifiedMs: UInt64 = 0
+    var _owner: String = String()
+    var _attributes: RPCAttributes? = nil
+    var _isExternal: Bool = false
+    var _revision: UInt64 = 0
+    var _lease: UInt64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _bucket = source._bucket
+      _key = source._key
+      _versionID = source._versionID
+      _etag = source._etag
+      _size = source._size
+      _modifiedMs = source._modifiedMs
+      _owner = source._owner
+      _attributes = source._attributes
+      _isExternal = source._isExternal
+      _revision = source._revision
+      _lease = source._lease
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.versionID) }()
-      case 4: try { try decoder.decodeSingularStringField(value: &self.etag) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
-      case 7: try { try decoder.decodeSingularStringField(value: &self.owner) }()
-      case 8: try { try decoder.decodeSingularMessageField(value: &self._attributes) }()
-      case 9: try { try decoder.decodeSingularBoolField(value: &self.isExternal) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._bucket) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._key) }()
+        case 3: try { try decoder.decodeSingularStringField(value: &_storage._versionID) }()
+        case 4: try { try decoder.decodeSingularStringField(value: &_storage._etag) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._size) }()
+        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._modifiedMs) }()
+        case 7: try { try decoder.decodeSingularStringField(value: &_storage._owner) }()
+        case 8: try { try decoder.decodeSingularMessageField(value: &_storage._attributes) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isExternal) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
+        case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._lease) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.bucket.isEmpty {
-      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
-    }
-    if !self.key.isEmpty {
-      try visitor.visitSingularStringField(value: self.key, fieldNumber: 2)
-    }
-    if !self.versionID.isEmpty {
-      try visitor.visitSingularStringField(value: self.versionID, fieldNumber: 3)
-    }
-    if !self.etag.isEmpty {
-      try visitor.visitSingularStringField(value: self.etag, fieldNumber: 4)
-    }
-    if self.size != 0 {
-      try visitor.visitSingularUInt64Field(value: self.size, fieldNumber: 5)
-    }
-    if self.modifiedMs != 0 {
-      try visitor.visitSingularUInt64Field(value: self.modifiedMs, fieldNumber: 6)
-    }
-    if !self.owner.isEmpty {
-      try visitor.visitSingularStringField(value: self.owner, fieldNumber: 7)
-    }
-    try { if let v = self._attributes {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    } }()
-    if self.isExternal != false {
-      try visitor.visitSingularBoolField(value: self.isExternal, fieldNumber: 9)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._bucket.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._bucket, fieldNumber: 1)
+      }
+      if !_storage._key.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._key, fieldNumber: 2)
+      }
+      if !_storage._versionID.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._versionID, fieldNumber: 3)
+      }
+      if !_storage._etag.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._etag, fieldNumber: 4)
+      }
+      if _storage._size != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._size, fieldNumber: 5)
+      }
+      if _storage._modifiedMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._modifiedMs, fieldNumber: 6)
+      }
+      if !_storage._owner.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._owner, fieldNumber: 7)
+      }
+      try { if let v = _storage._attributes {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      } }()
+      if _storage._isExternal != false {
+        try visitor.visitSingularBoolField(value: _storage._isExternal, fieldNumber: 9)
+      }
+      if _storage._revision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 10)
+      }
+      if _storage._lease != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._lease, fieldNumber: 11)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCObject, rhs: RPCObject) -> Bool {
-    if lhs.bucket != rhs.bucket {return false}
-    if lhs.key != rhs.key {return false}
-    if lhs.versionID != rhs.versionID {return false}
-    if lhs.etag != rhs.etag {return false}
-    if lhs.size != rhs.size {return false}
-    if lhs.modifiedMs != rhs.modifiedMs {return false}
-    if lhs.owner != rhs.owner {return false}
-    if lhs._attributes != rhs._attributes {return false}
-    if lhs.isExternal != rhs.isExternal {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._bucket != rhs_storage._bucket {return false}
+        if _storage._key != rhs_storage._key {return false}
+        if _storage._versionID != rhs_storage._versionID {return false}
+        if _storage._etag != rhs_storage._etag {return false}
+        if _storage._size != rhs_storage._size {return false}
+        if _storage._modifiedMs != rhs_storage._modifiedMs {return false}
+        if _storage._owner != rhs_storage._owner {return false}
+        if _storage._attributes != rhs_storage._attributes {return false}
+        if _storage._isExternal != rhs_storage._isExternal {return false}
+        if _storage._revision != rhs_storage._revision {return false}
+        if _storage._lease != rhs_storage._lease {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2944,99 +3623,66 @@ nonisolated extension RPCGetObjectRequest: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension RPCGetObjectResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetObjectResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}object\0\u{1}data\0\u{1}external\0")
-
-  fileprivate class _StorageClass {
-    var _object: RPCObject? = nil
-    var _body: RPCGetObjectResponse.OneOf_Body?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _object = source._object
-      _body = source._body
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}object\0\u{1}data\0\u{1}external\0\u{3}external_parts\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._object) }()
-        case 2: try {
-          var v: Data?
-          try decoder.decodeSingularBytesField(value: &v)
-          if let v = v {
-            if _storage._body != nil {try decoder.handleConflictingOneOf()}
-            _storage._body = .data(v)
-          }
-        }()
-        case 3: try {
-          var v: Data?
-          try decoder.decodeSingularBytesField(value: &v)
-          if let v = v {
-            if _storage._body != nil {try decoder.handleConflictingOneOf()}
-            _storage._body = .external(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._object) }()
+      case 2: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.body != nil {try decoder.handleConflictingOneOf()}
+          self.body = .data(v)
         }
+      }()
+      case 3: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.body != nil {try decoder.handleConflictingOneOf()}
+          self.body = .external(v)
+        }
+      }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.externalParts) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._object {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      switch _storage._body {
-      case .data?: try {
-        guard case .data(let v)? = _storage._body else { preconditionFailure() }
-        try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
-      }()
-      case .external?: try {
-        guard case .external(let v)? = _storage._body else { preconditionFailure() }
-        try visitor.visitSingularBytesField(value: v, fieldNumber: 3)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._object {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    switch self.body {
+    case .data?: try {
+      guard case .data(let v)? = self.body else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+    }()
+    case .external?: try {
+      guard case .external(let v)? = self.body else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 3)
+    }()
+    case nil: break
+    }
+    if !self.externalParts.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.externalParts, fieldNumber: 4)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCGetObjectResponse, rhs: RPCGetObjectResponse) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._object != rhs_storage._object {return false}
-        if _storage._body != rhs_storage._body {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs._object != rhs._object {return false}
+    if lhs.body != rhs.body {return false}
+    if lhs.externalParts != rhs.externalParts {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3224,7 +3870,7 @@ nonisolated extension RPCDeleteObjectRequest: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension RPCDeleteObjectResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteObjectResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{3}is_delete_marker\0\u{3}applied_index\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{3}is_delete_marker\0\u{3}applied_index\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3235,6 +3881,7 @@ nonisolated extension RPCDeleteObjectResponse: SwiftProtobuf.Message, SwiftProto
       case 1: try { try decoder.decodeSingularStringField(value: &self.versionID) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.isDeleteMarker) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -3250,6 +3897,9 @@ nonisolated extension RPCDeleteObjectResponse: SwiftProtobuf.Message, SwiftProto
     if self.appliedIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 3)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3257,6 +3907,7 @@ nonisolated extension RPCDeleteObjectResponse: SwiftProtobuf.Message, SwiftProto
     if lhs.versionID != rhs.versionID {return false}
     if lhs.isDeleteMarker != rhs.isDeleteMarker {return false}
     if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3318,7 +3969,7 @@ nonisolated extension RPCRenameObjectRequest: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension RPCRenameObjectResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RenameObjectResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{1}etag\0\u{3}modified_ms\0\u{3}applied_index\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_id\0\u{1}etag\0\u{3}modified_ms\0\u{3}applied_index\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3330,6 +3981,7 @@ nonisolated extension RPCRenameObjectResponse: SwiftProtobuf.Message, SwiftProto
       case 2: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -3348,6 +4000,9 @@ nonisolated extension RPCRenameObjectResponse: SwiftProtobuf.Message, SwiftProto
     if self.appliedIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 4)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3356,6 +4011,7 @@ nonisolated extension RPCRenameObjectResponse: SwiftProtobuf.Message, SwiftProto
     if lhs.etag != rhs.etag {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3443,7 +4099,7 @@ nonisolated extension RPCRenamePrefixResponse: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension RPCSetObjectTagsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetObjectTagsRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}tags\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}tags\0\u{1}conditions\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3455,12 +4111,17 @@ nonisolated extension RPCSetObjectTagsRequest: SwiftProtobuf.Message, SwiftProto
       case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.versionID) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.tags) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._conditions) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.bucket.isEmpty {
       try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
     }
@@ -3473,6 +4134,9 @@ nonisolated extension RPCSetObjectTagsRequest: SwiftProtobuf.Message, SwiftProto
     if !self.tags.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.tags, fieldNumber: 4)
     }
+    try { if let v = self._conditions {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3481,6 +4145,7 @@ nonisolated extension RPCSetObjectTagsRequest: SwiftProtobuf.Message, SwiftProto
     if lhs.key != rhs.key {return false}
     if lhs.versionID != rhs.versionID {return false}
     if lhs.tags != rhs.tags {return false}
+    if lhs._conditions != rhs._conditions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3488,7 +4153,7 @@ nonisolated extension RPCSetObjectTagsRequest: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension RPCSetObjectTagsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetObjectTagsResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}applied_index\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}applied_index\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3497,6 +4162,7 @@ nonisolated extension RPCSetObjectTagsResponse: SwiftProtobuf.Message, SwiftProt
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -3506,11 +4172,15 @@ nonisolated extension RPCSetObjectTagsResponse: SwiftProtobuf.Message, SwiftProt
     if self.appliedIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 1)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCSetObjectTagsResponse, rhs: RPCSetObjectTagsResponse) -> Bool {
     if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3518,7 +4188,7 @@ nonisolated extension RPCSetObjectTagsResponse: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListObjectsRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0\u{3}as_of\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0\u{3}as_of\0\u{3}with_bodies\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3533,6 +4203,7 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._read) }()
       case 7: try { try decoder.decodeSingularMessageField(value: &self._asOf) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.withBodies) }()
       default: break
       }
     }
@@ -3564,6 +4235,9 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
     try { if let v = self._asOf {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
     } }()
+    if self.withBodies != false {
+      try visitor.visitSingularBoolField(value: self.withBodies, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3575,6 +4249,7 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
     if lhs.limit != rhs.limit {return false}
     if lhs._read != rhs._read {return false}
     if lhs._asOf != rhs._asOf {return false}
+    if lhs.withBodies != rhs.withBodies {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3626,7 +4301,7 @@ nonisolated extension RPCListObjectsResponse: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension RPCListObjectsResponse.Entry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = RPCListObjectsResponse.protoMessageName + ".Entry"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0\u{1}revision\0\u{1}lease\0\u{1}content\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3638,12 +4313,19 @@ nonisolated extension RPCListObjectsResponse.Entry: SwiftProtobuf.Message, Swift
       case 2: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._content) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.key.isEmpty {
       try visitor.visitSingularStringField(value: self.key, fieldNumber: 1)
     }
@@ -3656,6 +4338,15 @@ nonisolated extension RPCListObjectsResponse.Entry: SwiftProtobuf.Message, Swift
     if self.modifiedMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.modifiedMs, fieldNumber: 4)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 5)
+    }
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 6)
+    }
+    try { if let v = self._content {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3664,6 +4355,9 @@ nonisolated extension RPCListObjectsResponse.Entry: SwiftProtobuf.Message, Swift
     if lhs.etag != rhs.etag {return false}
     if lhs.size != rhs.size {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs.lease != rhs.lease {return false}
+    if lhs._content != rhs._content {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3774,7 +4468,7 @@ nonisolated extension RPCListObjectVersionsResponse: SwiftProtobuf.Message, Swif
 
 nonisolated extension RPCListObjectVersionsResponse.Entry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = RPCListObjectVersionsResponse.protoMessageName + ".Entry"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}version_id\0\u{3}is_latest\0\u{3}is_delete_marker\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}version_id\0\u{3}is_latest\0\u{3}is_delete_marker\0\u{1}etag\0\u{1}size\0\u{3}modified_ms\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3789,6 +4483,7 @@ nonisolated extension RPCListObjectVersionsResponse.Entry: SwiftProtobuf.Message
       case 5: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
       case 7: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -3816,6 +4511,9 @@ nonisolated extension RPCListObjectVersionsResponse.Entry: SwiftProtobuf.Message
     if self.modifiedMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.modifiedMs, fieldNumber: 7)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3827,6 +4525,7 @@ nonisolated extension RPCListObjectVersionsResponse.Entry: SwiftProtobuf.Message
     if lhs.etag != rhs.etag {return false}
     if lhs.size != rhs.size {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3914,7 +4613,7 @@ nonisolated extension RPCPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImpl
 
 nonisolated extension RPCCreateMultipartUploadRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateMultipartUploadRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}attributes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}attributes\0\u{3}modified_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3925,6 +4624,7 @@ nonisolated extension RPCCreateMultipartUploadRequest: SwiftProtobuf.Message, Sw
       case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._attributes) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.modifiedMs) }()
       default: break
       }
     }
@@ -3944,6 +4644,9 @@ nonisolated extension RPCCreateMultipartUploadRequest: SwiftProtobuf.Message, Sw
     try { if let v = self._attributes {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
+    if self.modifiedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.modifiedMs, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3951,6 +4654,7 @@ nonisolated extension RPCCreateMultipartUploadRequest: SwiftProtobuf.Message, Sw
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs._attributes != rhs._attributes {return false}
+    if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4059,7 +4763,7 @@ nonisolated extension RPCUploadPartRequest: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension RPCUploadPartRequest.Target: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = RPCUploadPartRequest.protoMessageName + ".Target"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{1}number\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{1}number\0\u{1}external\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4069,6 +4773,7 @@ nonisolated extension RPCUploadPartRequest.Target: SwiftProtobuf.Message, SwiftP
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._upload) }()
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.number) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._external) }()
       default: break
       }
     }
@@ -4085,12 +4790,16 @@ nonisolated extension RPCUploadPartRequest.Target: SwiftProtobuf.Message, SwiftP
     if self.number != 0 {
       try visitor.visitSingularUInt32Field(value: self.number, fieldNumber: 2)
     }
+    try { if let v = self._external {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCUploadPartRequest.Target, rhs: RPCUploadPartRequest.Target) -> Bool {
     if lhs._upload != rhs._upload {return false}
     if lhs.number != rhs.number {return false}
+    if lhs._external != rhs._external {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4137,7 +4846,7 @@ nonisolated extension RPCUploadPartResponse: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension RPCCompleteMultipartUploadRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CompleteMultipartUploadRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{1}parts\0\u{1}conditions\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{1}parts\0\u{1}conditions\0\u{1}lease\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4148,6 +4857,7 @@ nonisolated extension RPCCompleteMultipartUploadRequest: SwiftProtobuf.Message, 
       case 1: try { try decoder.decodeSingularMessageField(value: &self._upload) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.parts) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._conditions) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
       default: break
       }
     }
@@ -4167,6 +4877,9 @@ nonisolated extension RPCCompleteMultipartUploadRequest: SwiftProtobuf.Message, 
     try { if let v = self._conditions {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4174,6 +4887,7 @@ nonisolated extension RPCCompleteMultipartUploadRequest: SwiftProtobuf.Message, 
     if lhs._upload != rhs._upload {return false}
     if lhs.parts != rhs.parts {return false}
     if lhs._conditions != rhs._conditions {return false}
+    if lhs.lease != rhs.lease {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4491,7 +5205,7 @@ nonisolated extension RPCCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
 
 nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetAttributes"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}etag\0\u{1}attributes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}etag\0\u{1}attributes\0\u{1}conditions\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4503,6 +5217,7 @@ nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._attributes) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._conditions) }()
       default: break
       }
     }
@@ -4525,6 +5240,9 @@ nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._Me
     try { if let v = self._attributes {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    try { if let v = self._conditions {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4533,6 +5251,47 @@ nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.key != rhs.key {return false}
     if lhs.etag != rhs.etag {return false}
     if lhs._attributes != rhs._attributes {return false}
+    if lhs._conditions != rhs._conditions {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGet: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Get"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}without_body\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.withoutBody) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.key.isEmpty {
+      try visitor.visitSingularStringField(value: self.key, fieldNumber: 2)
+    }
+    if self.withoutBody != false {
+      try visitor.visitSingularBoolField(value: self.withoutBody, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGet, rhs: RPCGet) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs.withoutBody != rhs.withoutBody {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4540,7 +5299,7 @@ nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Operation"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}check\0\u{1}put\0\u{1}delete\0\u{3}set_tags\0\u{3}set_attributes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}check\0\u{1}put\0\u{1}delete\0\u{3}set_tags\0\u{3}set_attributes\0\u{1}get\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4613,6 +5372,19 @@ nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._Messag
           self.operation = .setAttributes(v)
         }
       }()
+      case 6: try {
+        var v: RPCGet?
+        var hadOneofValue = false
+        if let current = self.operation {
+          hadOneofValue = true
+          if case .get(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.operation = .get(v)
+        }
+      }()
       default: break
       }
     }
@@ -4643,6 +5415,10 @@ nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._Messag
     case .setAttributes?: try {
       guard case .setAttributes(let v)? = self.operation else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .get?: try {
+      guard case .get(let v)? = self.operation else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
     }()
     case nil: break
     }
@@ -4723,7 +5499,7 @@ nonisolated extension RPCCommitResponse: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = RPCCommitResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}put\0\u{1}delete\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}put\0\u{1}delete\0\u{1}get\0\u{1}revision\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4757,6 +5533,20 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
           self.result = .delete(v)
         }
       }()
+      case 3: try {
+        var v: RPCGetObjectResponse?
+        var hadOneofValue = false
+        if let current = self.result {
+          hadOneofValue = true
+          if case .get(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.result = .get(v)
+        }
+      }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       default: break
       }
     }
@@ -4776,13 +5566,21 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
       guard case .delete(let v)? = self.result else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
     }()
+    case .get?: try {
+      guard case .get(let v)? = self.result else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
     case nil: break
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCCommitResponse.Result, rhs: RPCCommitResponse.Result) -> Bool {
     if lhs.result != rhs.result {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4790,7 +5588,7 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{3}from_oldest\0\u{1}buckets\0\u{1}prefixes\0\u{3}progress_interval_ms\0\u{1}kinds\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{3}from_oldest\0\u{1}buckets\0\u{1}prefixes\0\u{3}progress_interval_ms\0\u{1}kinds\0\u{3}with_bodies\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4804,6 +5602,7 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 4: try { try decoder.decodeRepeatedStringField(value: &self.prefixes) }()
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self.progressIntervalMs) }()
       case 6: try { try decoder.decodeRepeatedEnumField(value: &self.kinds) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.withBodies) }()
       default: break
       }
     }
@@ -4832,6 +5631,9 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.kinds.isEmpty {
       try visitor.visitPackedEnumField(value: self.kinds, fieldNumber: 6)
     }
+    if self.withBodies != false {
+      try visitor.visitSingularBoolField(value: self.withBodies, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4842,6 +5644,7 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.prefixes != rhs.prefixes {return false}
     if lhs.progressIntervalMs != rhs.progressIntervalMs {return false}
     if lhs.kinds != rhs.kinds {return false}
+    if lhs.withBodies != rhs.withBodies {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4849,7 +5652,7 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension RPCChange: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Change"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}position\0\u{1}kind\0\u{3}time_ms\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}size\0\u{1}etag\0\u{1}tags\0\u{1}actor\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}position\0\u{1}kind\0\u{3}time_ms\0\u{1}bucket\0\u{1}key\0\u{3}version_id\0\u{1}size\0\u{1}etag\0\u{1}tags\0\u{1}actor\0\u{1}revision\0\u{1}content\0\u{3}lease_ended\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4867,6 +5670,9 @@ nonisolated extension RPCChange: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 8: try { try decoder.decodeSingularStringField(value: &self.etag) }()
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.tags) }()
       case 10: try { try decoder.decodeSingularStringField(value: &self.actor) }()
+      case 11: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 12: try { try decoder.decodeSingularMessageField(value: &self._content) }()
+      case 13: try { try decoder.decodeSingularBoolField(value: &self.leaseEnded) }()
       default: break
       }
     }
@@ -4907,6 +5713,15 @@ nonisolated extension RPCChange: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if !self.actor.isEmpty {
       try visitor.visitSingularStringField(value: self.actor, fieldNumber: 10)
     }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 11)
+    }
+    try { if let v = self._content {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    } }()
+    if self.leaseEnded != false {
+      try visitor.visitSingularBoolField(value: self.leaseEnded, fieldNumber: 13)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4921,6 +5736,9 @@ nonisolated extension RPCChange: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs.etag != rhs.etag {return false}
     if lhs.tags != rhs.tags {return false}
     if lhs.actor != rhs.actor {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs._content != rhs._content {return false}
+    if lhs.leaseEnded != rhs.leaseEnded {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4964,6 +5782,590 @@ nonisolated extension RPCWatchResponse: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static func ==(lhs: RPCWatchResponse, rhs: RPCWatchResponse) -> Bool {
     if lhs.changes != rhs.changes {return false}
     if lhs._position != rhs._position {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCReleasedBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReleasedBody"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}key\0\u{1}description\0\u{1}size\0\u{3}released_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.description_p) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.releasedMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.id != 0 {
+      try visitor.visitSingularUInt64Field(value: self.id, fieldNumber: 1)
+    }
+    if !self.key.isEmpty {
+      try visitor.visitSingularStringField(value: self.key, fieldNumber: 2)
+    }
+    if !self.description_p.isEmpty {
+      try visitor.visitSingularBytesField(value: self.description_p, fieldNumber: 3)
+    }
+    if self.size != 0 {
+      try visitor.visitSingularUInt64Field(value: self.size, fieldNumber: 4)
+    }
+    if self.releasedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.releasedMs, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCReleasedBody, rhs: RPCReleasedBody) -> Bool {
+    if lhs.id != rhs.id {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs.description_p != rhs.description_p {return false}
+    if lhs.size != rhs.size {return false}
+    if lhs.releasedMs != rhs.releasedMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCListReleasedBodiesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ListReleasedBodiesRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}after\0\u{1}limit\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.after) }()
+      case 3: try { try decoder.decodeSingularUInt32Field(value: &self.limit) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if self.after != 0 {
+      try visitor.visitSingularUInt64Field(value: self.after, fieldNumber: 2)
+    }
+    if self.limit != 0 {
+      try visitor.visitSingularUInt32Field(value: self.limit, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCListReleasedBodiesRequest, rhs: RPCListReleasedBodiesRequest) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.after != rhs.after {return false}
+    if lhs.limit != rhs.limit {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCListReleasedBodiesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ListReleasedBodiesResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bodies\0\u{3}queue_length\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.bodies) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.queueLength) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bodies.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.bodies, fieldNumber: 1)
+    }
+    if self.queueLength != 0 {
+      try visitor.visitSingularUInt64Field(value: self.queueLength, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCListReleasedBodiesResponse, rhs: RPCListReleasedBodiesResponse) -> Bool {
+    if lhs.bodies != rhs.bodies {return false}
+    if lhs.queueLength != rhs.queueLength {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCAcknowledgeReleasedBodiesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AcknowledgeReleasedBodiesRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}ids\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeRepeatedUInt64Field(value: &self.ids) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.ids.isEmpty {
+      try visitor.visitPackedUInt64Field(value: self.ids, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCAcknowledgeReleasedBodiesRequest, rhs: RPCAcknowledgeReleasedBodiesRequest) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.ids != rhs.ids {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCAcknowledgeReleasedBodiesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AcknowledgeReleasedBodiesResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}count\0\u{3}applied_index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.count) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.count != 0 {
+      try visitor.visitSingularUInt32Field(value: self.count, fieldNumber: 1)
+    }
+    if self.appliedIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCAcknowledgeReleasedBodiesResponse, rhs: RPCAcknowledgeReleasedBodiesResponse) -> Bool {
+    if lhs.count != rhs.count {return false}
+    if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGrantLeaseRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GrantLeaseRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}ttl_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.ttlMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.ttlMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.ttlMs, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGrantLeaseRequest, rhs: RPCGrantLeaseRequest) -> Bool {
+    if lhs.ttlMs != rhs.ttlMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGrantLeaseResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GrantLeaseResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lease\0\u{3}ttl_ms\0\u{3}applied_index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.ttlMs) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 1)
+    }
+    if self.ttlMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.ttlMs, fieldNumber: 2)
+    }
+    if self.appliedIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGrantLeaseResponse, rhs: RPCGrantLeaseResponse) -> Bool {
+    if lhs.lease != rhs.lease {return false}
+    if lhs.ttlMs != rhs.ttlMs {return false}
+    if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCKeepAliveRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".KeepAliveRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}leases\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedUInt64Field(value: &self.leases) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.leases.isEmpty {
+      try visitor.visitPackedUInt64Field(value: self.leases, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCKeepAliveRequest, rhs: RPCKeepAliveRequest) -> Bool {
+    if lhs.leases != rhs.leases {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCKeepAliveResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".KeepAliveResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}results\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.results) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.results.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.results, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCKeepAliveResponse, rhs: RPCKeepAliveResponse) -> Bool {
+    if lhs.results != rhs.results {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCKeepAliveResponse.Result: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = RPCKeepAliveResponse.protoMessageName + ".Result"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lease\0\u{3}ttl_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.ttlMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 1)
+    }
+    if self.ttlMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.ttlMs, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCKeepAliveResponse.Result, rhs: RPCKeepAliveResponse.Result) -> Bool {
+    if lhs.lease != rhs.lease {return false}
+    if lhs.ttlMs != rhs.ttlMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCRevokeLeaseRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RevokeLeaseRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lease\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCRevokeLeaseRequest, rhs: RPCRevokeLeaseRequest) -> Bool {
+    if lhs.lease != rhs.lease {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCRevokeLeaseResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RevokeLeaseResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}count\0\u{3}applied_index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.count) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.count != 0 {
+      try visitor.visitSingularUInt32Field(value: self.count, fieldNumber: 1)
+    }
+    if self.appliedIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCRevokeLeaseResponse, rhs: RPCRevokeLeaseResponse) -> Bool {
+    if lhs.count != rhs.count {return false}
+    if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGetLeaseRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GetLeaseRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lease\0\u{3}with_objects\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.lease) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.withObjects) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.lease != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lease, fieldNumber: 1)
+    }
+    if self.withObjects != false {
+      try visitor.visitSingularBoolField(value: self.withObjects, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGetLeaseRequest, rhs: RPCGetLeaseRequest) -> Bool {
+    if lhs.lease != rhs.lease {return false}
+    if lhs.withObjects != rhs.withObjects {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGetLeaseResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GetLeaseResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}ttl_ms\0\u{3}remaining_ms\0\u{1}objects\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.ttlMs) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.remainingMs) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.objects) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.ttlMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.ttlMs, fieldNumber: 1)
+    }
+    if self.remainingMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.remainingMs, fieldNumber: 2)
+    }
+    if !self.objects.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.objects, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGetLeaseResponse, rhs: RPCGetLeaseResponse) -> Bool {
+    if lhs.ttlMs != rhs.ttlMs {return false}
+    if lhs.remainingMs != rhs.remainingMs {return false}
+    if lhs.objects != rhs.objects {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGetLeaseResponse.AttachedObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = RPCGetLeaseResponse.protoMessageName + ".AttachedObject"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.key) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.key.isEmpty {
+      try visitor.visitSingularStringField(value: self.key, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGetLeaseResponse.AttachedObject, rhs: RPCGetLeaseResponse.AttachedObject) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGetFeaturesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GetFeaturesRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGetFeaturesRequest, rhs: RPCGetFeaturesRequest) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".GetFeaturesResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.coordination) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.coordination != false {
+      try visitor.visitSingularBoolField(value: self.coordination, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCGetFeaturesResponse, rhs: RPCGetFeaturesResponse) -> Bool {
+    if lhs.coordination != rhs.coordination {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

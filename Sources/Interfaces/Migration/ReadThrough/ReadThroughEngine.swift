@@ -221,7 +221,7 @@ package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
             if try await base.bucketUsage(reference, read: .eventual).versionCount == 0 { return }
             return try await refuse("Changing the versioning state", in: reference)
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .setBucketTagging, .setBucketDocument, .setBucketLock,
-            .rewrapKey:
+            .rewrapKey, .acknowledgeReleased:
             return
         case .expireObjects: return try await refuse("Expiring objects", in: reference)
         default: break

@@ -21,7 +21,7 @@ package enum ObjectEvent: String, Sendable, CaseIterable {
         switch change.kind {
         case .objectCreated:
             switch change.cause.means {
-            case .put, .lifecycle, .lock: self = .put
+            case .put, .lifecycle, .lock, .lease: self = .put
             case .post: self = .post
             case .copy: self = .copy
             case .multipartUpload: self = .multipartUpload

@@ -40,6 +40,15 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case pauseLifecycle = 33
     case markTime = 34
     case rewrapKey = 35
+    case readObject = 36
+    case grantLease = 37
+    case revokeLease = 38
+    case claimLeases = 39
+    case keepLeases = 40
+    case acknowledgeReleased = 41
+    case countExternalBodies = 42
+    case fenceRequest = 43
+    case forgetRequests = 44
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -71,6 +80,15 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case pauseLifecycle(PauseLifecycle)
     case markTime(MarkTime)
     case rewrapKey(RewrapKey)
+    case readObject(ReadObject)
+    case grantLease(GrantLease)
+    case revokeLease(RevokeLease)
+    case claimLeases(ClaimLeases)
+    case keepLeases(KeepLeases)
+    case acknowledgeReleased(AcknowledgeReleased)
+    case countExternalBodies(CountExternalBodies)
+    case fenceRequest(FenceRequest)
+    case forgetRequests(ForgetRequests)
 }
 
 extension MetadataChange {
@@ -104,6 +122,15 @@ extension MetadataChange {
         case .pauseLifecycle(let request): visitor.visit(request)
         case .markTime(let request): visitor.visit(request)
         case .rewrapKey(let request): visitor.visit(request)
+        case .readObject(let request): visitor.visit(request)
+        case .grantLease(let request): visitor.visit(request)
+        case .revokeLease(let request): visitor.visit(request)
+        case .claimLeases(let request): visitor.visit(request)
+        case .keepLeases(let request): visitor.visit(request)
+        case .acknowledgeReleased(let request): visitor.visit(request)
+        case .countExternalBodies(let request): visitor.visit(request)
+        case .fenceRequest(let request): visitor.visit(request)
+        case .forgetRequests(let request): visitor.visit(request)
         }
     }
 
@@ -137,6 +164,15 @@ extension MetadataChange {
         case .pauseLifecycle: try PauseLifecycle(from: &decoder).change
         case .markTime: try MarkTime(from: &decoder).change
         case .rewrapKey: try RewrapKey(from: &decoder).change
+        case .readObject: try ReadObject(from: &decoder).change
+        case .grantLease: try GrantLease(from: &decoder).change
+        case .revokeLease: try RevokeLease(from: &decoder).change
+        case .claimLeases: try ClaimLeases(from: &decoder).change
+        case .keepLeases: try KeepLeases(from: &decoder).change
+        case .acknowledgeReleased: try AcknowledgeReleased(from: &decoder).change
+        case .countExternalBodies: try CountExternalBodies(from: &decoder).change
+        case .fenceRequest: try FenceRequest(from: &decoder).change
+        case .forgetRequests: try ForgetRequests(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

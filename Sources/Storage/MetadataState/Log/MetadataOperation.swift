@@ -49,11 +49,18 @@ package struct MetadataOperation: Hashable, Sendable {
 }
 
 extension MetadataOperation.Payload {
+    package var changes: [MetadataChange] {
+        switch self {
+        case .change(let change): [change]
+        case .batchOps(let changes), .transaction(let changes): changes
+        }
+    }
+
     /// As the request says: all changes of an operation have the same, but for those of a bucket whose owner asked, which have none.
     package var cause: ChangeCause? {
         switch self {
-        case .change(let change): change.bucket?.cause
-        case .batchOps(let changes), .transaction(let changes): changes.lazy.compactMap { $0.bucket?.cause }.first
+        case .change(let change): change.cause
+        case .batchOps(let changes), .transaction(let changes): changes.lazy.compactMap { $0.cause }.first
         }
     }
 
@@ -109,6 +116,15 @@ extension MetadataOperation.Payload {
 }
 
 extension MetadataChange {
+    fileprivate var cause: ChangeCause? {
+        switch self {
+        case .createBucket(let request): request.cause
+        case .grantLease(let request): request.cause
+        case .revokeLease(let request): request.cause
+        default: bucket?.cause
+        }
+    }
+
     fileprivate var needsPassedTime: Bool {
         if case .deleteObject(let request) = self { return request.versionID != nil }
         if case .setObjectLock = self { return true }

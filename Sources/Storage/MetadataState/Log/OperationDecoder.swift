@@ -66,10 +66,13 @@ struct OperationDecoder: ~Escapable {
     }
 
     mutating func readCause() throws(DecodingError) -> ChangeCause {
-        guard let means = ChangeCause.Means(rawValue: try readUInt8()) else {
+        let code = try readUInt8()
+        guard let means = ChangeCause.Means(rawValue: code & ~MetadataOperation.requestFlag) else {
             throw DecodingError("a change has an unknown cause")
         }
-        return ChangeCause(actor: try readText(), means: means)
+        var cause = ChangeCause(actor: try readText(), means: means)
+        if code & MetadataOperation.requestFlag != 0 { cause.request = try readRecord() as RequestAttempt }
+        return cause
     }
 
     /// Ascending.
@@ -132,6 +135,12 @@ struct OperationDecoder: ~Escapable {
         try readPresence() ? try readRecord() as Record : nil
     }
 
+    mutating func readList<Record: FieldRecord>() throws(DecodingError) -> [Record] {
+        var records: [Record] = []
+        for _ in 0..<(try readCount(elementByteCountMin: 1)) { records.append(try readRecord()) }
+        return records
+    }
+
     mutating func readOwner() throws(DecodingError) -> Owner {
         try Owner(canonicalID: readText(), displayName: readText())
     }
@@ -183,7 +192,11 @@ struct OperationDecoder: ~Escapable {
         let noneMatchCount = try readCount(elementByteCountMin: 1)
         for _ in 0..<noneMatchCount { conditions.ifNoneMatch.append(try readMatch()) }
         conditions.ifMatchLastModifiedMilliseconds = try readOptionalUInt64()
-        conditions.ifMatchSize = try readOptionalUInt64()
+        let present = try readUInt8()
+        guard present < 8 else { throw DecodingError("a condition is of an unknown kind") }
+        if present & 1 != 0 { conditions.ifMatchSize = try readUInt64() }
+        if present & 2 != 0 { conditions.ifRevision = try readUInt64() }
+        if present & 4 != 0 { conditions.lease = try readRecord() as LeaseReference }
         return conditions
     }
 

@@ -8,6 +8,8 @@ extension MetadataOperation {
     package static let heldLayoutVersion: UInt8 = 3
     /// Of an operation that says who asked for it. It may have holders, too.
     package static let causedLayoutVersion: UInt8 = 4
+    /// In the byte of the means: a `RequestAttempt` follows the actor.
+    package static let requestFlag: UInt8 = 128
     /// No body has more holders.
     package static let bodyHolderCountMax = 255
     /// Layout version, type, opID, timestamp.
@@ -22,8 +24,9 @@ extension MetadataOperation {
         encoder.writeInteger(opID)
         encoder.writeInteger(timestamp)
         if let cause {
-            encoder.bytes.append(cause.means.rawValue)
+            encoder.bytes.append(cause.means.rawValue | (cause.request === nil ? 0 : Self.requestFlag))
             encoder.write(cause.actor)
+            cause.request?.append(to: &encoder.bytes)
         }
         if !bodyHolders.isEmpty || cause != nil {
             precondition(bodyHolders.count <= Self.bodyHolderCountMax, "a body with more holders than nodes")
@@ -65,6 +68,8 @@ struct OperationEncoder: RequestVisitor {
     mutating func write(_ flag: Bool) { bytes.append(flag ? 1 : 0) }
 
     mutating func write(record: some FieldRecord) { record.append(to: &bytes) }
+
+    mutating func write(list: [some FieldRecord]) { bytes.appendList(list) }
 
     mutating func write(optional record: (some FieldRecord)?) { bytes.appendField(record) }
 
@@ -194,7 +199,13 @@ struct OperationEncoder: RequestVisitor {
         write(conditions.ifMatch)
         write(conditions.ifNoneMatch)
         write(conditions.ifMatchLastModifiedMilliseconds)
-        write(conditions.ifMatchSize)
+        let (size, revision) = (conditions.ifMatchSize, conditions.ifRevision)
+        var present: UInt8 = (size == nil ? 0 : 1) | (revision == nil ? 0 : 2)
+        if conditions.lease !== nil { present |= 4 }
+        bytes.append(present)
+        if let size { writeInteger(size) }
+        if let revision { writeInteger(revision) }
+        conditions.lease?.append(to: &bytes)
     }
 
     mutating func write(_ body: VersionBody) {

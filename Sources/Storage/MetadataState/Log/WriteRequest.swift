@@ -21,6 +21,15 @@ extension WriteRequest where Reply == PutObjectResult {
     }
 }
 
+extension WriteRequest where Reply == UInt64 {
+    package static func unwrap(_ reply: MetadataReply) -> UInt64 {
+        guard case .number(let number) = reply else {
+            preconditionFailure("a request for a number was answered as something else")
+        }
+        return number
+    }
+}
+
 /// What the log and the engines need to know about a request. A requirement has a default only if that default is always safe.
 protocol LoggedRequest: WriteRequest {
     var traits: OperationTraits { get }
@@ -72,6 +81,14 @@ struct OperationTraits {
             self.neededVersion = max(neededVersion, .changeFeed)
         }
         approximateByteCount = 512 + inlineByteCount + extraByteCount
+    }
+
+    /// Every request that has conditions must pass them here, because they may raise the needed version.
+    @inline(__always)
+    func under(_ conditions: borrowing WriteConditions) -> OperationTraits {
+        var traits = self
+        if conditions.needsCoordination { traits.neededVersion = max(neededVersion, .coordination) }
+        return traits
     }
 }
 

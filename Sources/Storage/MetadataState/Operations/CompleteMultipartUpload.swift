@@ -32,7 +32,8 @@ extension CompleteMultipartUpload: LoggedRequest {
         let needed = parts.reduce(ClusterVersion.needed(for: checksum?.algorithm)) {
             max($0, .needed(for: $1.checksum?.algorithm))
         }
-        return OperationTraits(.completeMultipartUpload, needs: needed, body: nil, extraByteCount: 128 * parts.count)
+        return OperationTraits(.completeMultipartUpload, needs: needed, body: nil, extraByteCount: 128 * parts.count).under(
+            conditions)
     }
 
     func encode(to encoder: inout OperationEncoder) {

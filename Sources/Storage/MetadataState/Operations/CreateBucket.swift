@@ -5,6 +5,8 @@ package struct CreateBucket: Hashable, Sendable {
     package var location: String
     /// Those that it has from its beginning, each of at most `BucketDocuments.byteCountMax`.
     package var documents: BucketDocuments
+    /// It travels as the operation's (`MetadataOperation.cause`).
+    package var cause: ChangeCause?
 
     package init(name: String, owner: Owner, location: String, documents: BucketDocuments = BucketDocuments()) {
         self.name = name

@@ -50,10 +50,12 @@ extension PutObject: LoggedRequest {
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
         guard let protection else {
-            return OperationTraits(.putObject, needs: .needed(for: checksum?.algorithm), body: body, extraByteCount: 0)
+            return OperationTraits(.putObject, needs: .needed(for: checksum?.algorithm), body: body, extraByteCount: 0).under(
+                conditions)
         }
         return OperationTraits(
-            .putProtectedObject, needs: .controls, body: body, extraByteCount: protection.encryption?.byteCount ?? 0)
+            .putProtectedObject, needs: .controls, body: body, extraByteCount: protection.encryption?.byteCount ?? 0
+        ).under(conditions)
     }
 
     /// Only the time of the new version is unknown.

@@ -31,7 +31,8 @@ extension PutPart: LoggedRequest {
     var targetBucket: BucketReference? { upload.bucket }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        let needed = max(.needed(for: checksum?.algorithm), crc64 == nil ? .first : ClusterVersion.moreChecksums)
+        var needed = max(.needed(for: checksum?.algorithm), crc64 == nil ? .first : ClusterVersion.moreChecksums)
+        if case .external = body { needed = .coordination }
         return OperationTraits(crc64 == nil ? .putPart : .putPartWithCRC64, needs: needed, body: body, extraByteCount: 0)
     }
 

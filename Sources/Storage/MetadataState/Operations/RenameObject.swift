@@ -39,7 +39,8 @@ extension RenameObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [source, destination] }
     var traits: OperationTraits {
-        OperationTraits(.renameObject, needs: .renaming, body: nil, extraByteCount: 0, positionCount: 2)
+        OperationTraits(.renameObject, needs: .renaming, body: nil, extraByteCount: 0, positionCount: 2).under(conditions)
+            .under(sourceConditions)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -29,7 +29,9 @@ extension UpdateObjectMetadata: LoggedRequest {
     package var change: MetadataChange { .updateMetadata(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits { OperationTraits(.updateMetadata, needs: .first, body: nil, extraByteCount: 0) }
+    var traits: OperationTraits {
+        OperationTraits(.updateMetadata, needs: .first, body: nil, extraByteCount: 0).under(conditions)
+    }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

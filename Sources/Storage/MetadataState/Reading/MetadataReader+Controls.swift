@@ -49,7 +49,7 @@ extension MetadataReader {
         }
     }
 
-    private func records<Record: FieldRecord>(
+    func records<Record: FieldRecord>(
         behind prefix: [UInt8]
     ) throws(MetadataReadError) -> [(suffix: ArraySlice<UInt8>, record: Record)] {
         var found: [(suffix: ArraySlice<UInt8>, record: Record)] = []

@@ -1,4 +1,5 @@
 import KeyValueStore
+import NIOCore
 
 extension MetadataReader {
     /// What one page of any listing holds at most, whatever was asked for.
@@ -67,7 +68,7 @@ extension MetadataReader {
                 continue
             }
             // Something follows the last item, which the page names.
-            guard partial.page.count < countMax else { return }
+            guard partial.page.count < countMax, partial.page.contentByteCount < 1 << 20 else { return }
             last = range.delimiter.isEmpty ? nil : try scan.withObjectKey { range.commonPrefix(of: $0) }
             if let folder = last {
                 partial.page.commonPrefixes.append(folder)
@@ -80,6 +81,12 @@ extension MetadataReader {
                     etag: head.etag, size: head.size, lastModifiedMilliseconds: head.modifiedMilliseconds,
                     checksumAlgorithm: head.checksumAlgorithm, checksumKind: head.checksumKind)
                 try scan.withObjectKey { partial.page.objects.append(key: $0, fields) }
+                if request.detail != .none { partial.page.stamps.append(scan.cursor.stamp(head)) }
+                if request.detail == .contents {
+                    let object = try smallObject(scan.cursor.version(isLatest: request.moment == nil), in: bucket)
+                    partial.page.contents.append(object)
+                    partial.page.contentByteCount += object.bytes?.readableBytes ?? 0
+                }
                 try bucket.versioning == .unversioned ? scan.next() : scan.skipKey()
             }
         }

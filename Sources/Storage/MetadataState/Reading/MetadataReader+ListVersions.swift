@@ -92,6 +92,6 @@ private struct VersionWalk<Reader: KeyValueReader> {
         previousKey = key
         return VersionEntry(
             object: try scan.cursor.listed(head, key: key, texts: &texts), versionID: head.flags.versionID(at: position),
-            isLatest: isLatest, isDeleteMarker: head.isDeleteMarker)
+            isLatest: isLatest, isDeleteMarker: head.isDeleteMarker, revision: scan.cursor.stamp(head).revision)
     }
 }

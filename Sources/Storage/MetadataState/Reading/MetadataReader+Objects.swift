@@ -11,6 +11,27 @@ package struct FoundVersion: Hashable, Sendable {
     package var isLatest: Bool
 
     package var id: ObjectVersionID { record.flags.versionID(at: position) }
+
+    package var revision: UInt64 {
+        record.revision != 0
+            ? record.revision : RecordHash.contribution(KeySchema.objects, storeKey, record.encode()).legacyRevision
+    }
+
+    func info(manifest: ManifestRecord?, versioning: BucketVersioning) -> ObjectInfo {
+        let parts = manifest?.parts.map {
+            ObjectPart(
+                number: $0.number, size: $0.record.size, etag: $0.record.etag, checksum: $0.record.checksum,
+                crc64: $0.record.crc64)
+        }
+        var info = ObjectInfo(
+            versionID: id, isLatest: isLatest, etag: record.etag, size: record.size,
+            lastModifiedMilliseconds: record.modifiedMilliseconds, attributes: record.attributes, checksum: record.checksum,
+            owner: record.owner, bucketVersioning: versioning, parts: parts ?? [])
+        info.isExternal = record.flags.contains(.isExternal)
+        info.protection = record.protection
+        (info.revision, info.lease) = (revision, isLatest ? record.lease : 0)
+        return info
+    }
 }
 
 extension MetadataReader {
@@ -104,22 +125,7 @@ extension MetadataReader {
     package func info(
         _ version: FoundVersion, manifest: ManifestRecord?, in bucket: BucketRecord
     ) -> ObjectInfo {
-        let record = version.record
-        var info = ObjectInfo(
-            versionID: version.id, isLatest: version.isLatest, etag: record.etag, size: record.size,
-            lastModifiedMilliseconds: record.modifiedMilliseconds, attributes: record.attributes, checksum: record.checksum,
-            owner: record.owner, bucketVersioning: bucket.versioning,
-            parts: manifest.map {
-                $0.parts.map {
-                    ObjectPart(
-                        number: $0.number, size: $0.record.size, etag: $0.record.etag, checksum: $0.record.checksum,
-                        crc64: $0.record.crc64)
-                }
-            }
-                ?? [])
-        info.isExternal = record.flags.contains(.isExternal)
-        info.protection = record.protection
-        return info
+        version.info(manifest: manifest, versioning: bucket.versioning)
     }
 
     /// Where the bytes of a version are; those kept inline are read. Of a body that is elsewhere, these are its description.
@@ -128,6 +134,7 @@ extension MetadataReader {
     ) throws(MetadataReadError) -> ObjectContent {
         let flags = version.record.flags
         let inline = flags.contains(.hasInline) ? try inlineBytes(of: version) : ByteBuffer()
+        if flags.contains(.isExternal) { return ObjectContent(inline: inline) }
         let content: ObjectContent
         if let manifest {
             content = ObjectContent(manifest, inline: inline)
@@ -136,8 +143,6 @@ extension MetadataReader {
         } else {
             content = ObjectContent(inline: inline)
         }
-        // What describes the bytes is as long as it is.
-        if flags.contains(.isExternal) { return content }
         let overhead = manifest?.parts.reduce(0) { $0 &+ $1.record.storedSize &- $1.record.size }
         guard content.byteCount == overhead.map({ version.record.size &+ $0 }) ?? version.record.storedSize,
             content.isConsistent

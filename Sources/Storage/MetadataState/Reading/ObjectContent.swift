@@ -47,7 +47,7 @@ package struct ObjectContent: Hashable, Sendable {
         for part in manifest.parts where part.record.storedSize > 0 {
             let length = part.record.storedSize
             switch part.record.location {
-            case .empty: continue
+            case .empty, .external: continue
             case .inline:
                 segments.append(Segment(start: start, length: length, place: .inline(offset: inlineOffset)))
                 inlineOffset += Int(clamping: length)

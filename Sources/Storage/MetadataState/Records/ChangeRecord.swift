@@ -11,6 +11,8 @@ package struct ChangeCause: Hashable, Sendable {
         case lifecycle = 4
         /// The version's retention or legal hold changed.
         case lock = 5
+        /// The object's lease expired or was revoked.
+        case lease = 6
     }
 
     /// The actor of expirations, as in AWS's events.
@@ -19,6 +21,8 @@ package struct ChangeCause: Hashable, Sendable {
     /// Who asked for it: the id of a user or a role's session, or an account's canonical id.
     package var actor: String
     package var means: Means
+    /// Set if the client may repeat the write. The change feed does not keep it. Needs `ClusterVersion.coordination`.
+    package var request: RequestAttempt?
 
     package init(actor: String, means: Means = .put) {
         self.actor = actor
@@ -31,6 +35,9 @@ package struct ChangeCause: Hashable, Sendable {
 /// Like inline bytes it is no part of the state digest, because changes go without being read (`MetadataChange.trimChanges`).
 package struct ChangeRecord: Hashable, Sendable {
     package static let layoutVersion: UInt8 = 1
+
+    /// The revision follows the layout version.
+    package static let revisedLayoutVersion: UInt8 = 2
 
     package enum Kind: UInt8, Sendable, CaseIterable {
         case objectCreated = 1
@@ -63,12 +70,14 @@ package struct ChangeRecord: Hashable, Sendable {
     package var size: UInt64
     package var etag: EntityTag
     package var tags: [ResourceTag]
+    /// 0 for changes to buckets, and for those from before `ClusterVersion.coordination`.
+    package var revision: UInt64
 
     package init(
         _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, bucketID: BucketID,
         key: [UInt8] = [],
         versionID: ObjectVersionID? = nil, size: UInt64 = 0, etag: EntityTag = EntityTag(high: 0, low: 0),
-        tags: [ResourceTag] = []
+        tags: [ResourceTag] = [], revision: UInt64 = 0
     ) {
         self.kind = kind
         self.timestamp = timestamp
@@ -81,17 +90,19 @@ package struct ChangeRecord: Hashable, Sendable {
         self.size = size
         self.etag = etag
         self.tags = tags
+        self.revision = revision
     }
 
     /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
-    private static let fixedByteCountMax = 53 + (1 + KeySchema.positionByteCount) + 3 * 2
+    private static let fixedByteCountMax = 61 + (1 + KeySchema.positionByteCount) + 3 * 2
 
     package func encode() -> [UInt8] {
         let byteCountMax =
             Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
             + (tags.isEmpty ? 0 : tags.encodedByteCount)
         return [UInt8](byteCountMax: byteCountMax) { bytes in
-            bytes.append(Self.layoutVersion)
+            bytes.append(revision == 0 ? Self.layoutVersion : Self.revisedLayoutVersion)
+            if revision != 0 { bytes.appendLittleEndian(revision) }
             bytes.append(kind.rawValue)
             bytes.append(cause.means.rawValue)
             bytes.appendLittleEndian(timestamp)
@@ -119,7 +130,11 @@ package struct ChangeRecord: Hashable, Sendable {
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {
         var reader = RecordReader("ChangeRecord")
-        try reader.readLayoutVersion(layoutVersion, bytes)
+        let layout = try reader.readUInt8(bytes)
+        let revision = layout == revisedLayoutVersion ? try reader.readUInt64(bytes) : 0
+        guard layout == layoutVersion || revision != 0 else {
+            throw RecordDamage("ChangeRecord", "its layout version is unknown")
+        }
         guard let kind = Kind(rawValue: try reader.readUInt8(bytes)),
             let means = ChangeCause.Means(rawValue: try reader.readUInt8(bytes))
         else { throw RecordDamage("ChangeRecord", "its kind is unknown") }
@@ -145,7 +160,8 @@ package struct ChangeRecord: Hashable, Sendable {
         try reader.expectEnd(bytes)
         return ChangeRecord(
             kind, timestamp: timestamp, precedingByteCount: preceding, cause: ChangeCause(actor: actor, means: means),
-            bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags)
+            bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags,
+            revision: revision)
     }
 }
 

@@ -78,6 +78,10 @@ package enum PartLocation: Hashable, Sendable {
     /// In `inline`: of an uploaded part under its own key, with a `BodyHash`; of a finished object one after another under the version's.
     case inline(hash: UInt64)
     case stored(BodyID)
+    /// In the client's own store. The description is kept like inline bytes (`ExternalParts`).
+    case external(hash: UInt64)
+
+    var isExternal: Bool { if case .external = self { true } else { false } }
 }
 
 /// A part: the value in `parts` (the key holds the upload's id and the number), and an entry of a manifest.
@@ -86,6 +90,7 @@ package struct PartRecord: Hashable, Sendable {
     package static let emptyCode: UInt8 = 0
     package static let inlineCode: UInt8 = 1
     package static let storedCode: UInt8 = 2
+    package static let externalCode: UInt8 = 3
     /// Without digest and location: what each entry of a manifest takes at least, besides its number.
     package static let byteCountMin = 36
 
@@ -130,6 +135,7 @@ package struct PartRecord: Hashable, Sendable {
             case .empty: Self.emptyCode
             case .inline: Self.inlineCode
             case .stored: Self.storedCode
+            case .external: Self.externalCode
             }
         bytes.append(code)
         bytes.append(checksum?.algorithm.rawValue ?? 0)
@@ -141,7 +147,7 @@ package struct PartRecord: Hashable, Sendable {
         bytes.appendLittleEndian(etag.low)
         switch location {
         case .empty: break
-        case .inline(let hash): bytes.appendLittleEndian(hash)
+        case .inline(let hash), .external(let hash): bytes.appendLittleEndian(hash)
         case .stored(let id):
             bytes.appendLittleEndian(id.origin)
             bytes.appendLittleEndian(id.sequence)
@@ -172,6 +178,7 @@ package struct PartRecord: Hashable, Sendable {
         switch code {
         case emptyCode: location = .empty
         case inlineCode: location = .inline(hash: try reader.readUInt64(bytes))
+        case externalCode: location = .external(hash: try reader.readUInt64(bytes))
         case storedCode:
             location = .stored(BodyID(origin: try reader.readUInt64(bytes), sequence: try reader.readUInt64(bytes)))
         default: throw RecordDamage("PartRecord", "its location is of an unknown kind")

@@ -43,6 +43,10 @@ package struct VersionRecord: Hashable, Sendable {
     package var bodyID: BodyID?
     /// With `hasToken`.
     package var token: IdempotencyToken?
+    /// 0: it was written before `ClusterVersion.coordination`. See `StateDigest.legacyRevision`.
+    package var revision: UInt64 = 0
+    /// 0: none. It counts only while the version is the newest of its key.
+    package var lease: UInt64 = 0
     package var protection: ObjectProtection? {
         didSet { if case nil = protection { flags.remove(.hasProtection) } else { flags.insert(.hasProtection) } }
     }
@@ -71,6 +75,10 @@ package struct VersionRecord: Hashable, Sendable {
     /// the rest of the attributes, the protection.
     package enum Layout {
         package static let version: UInt8 = 2
+        /// The record ends in its revision.
+        package static let revisedVersion: UInt8 = 3
+        /// The record ends in its lease and its revision.
+        package static let leasedVersion: UInt8 = 4
         package static let versionOffset = 0
         package static let flagsOffset = 1
         package static let checksumAlgorithmOffset = 2
@@ -94,9 +102,9 @@ package struct VersionRecord: Hashable, Sendable {
         let byteCountMax =
             Layout.headByteCount + owner.canonicalID.utf8.count + owner.displayName.utf8.count + (storageClass?.utf8.count ?? 0)
             + (checksum?.digest.count ?? 0) + KeySchema.bodyIDByteCount + IdempotencyToken.byteCount
-            + attributes.encodedByteCountMax
+            + attributes.encodedByteCountMax + 16
         var record = [UInt8](byteCountMax: byteCountMax) { bytes in
-            bytes.append(Layout.version)
+            bytes.append(revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion)
             bytes.append(flags.rawValue)
             bytes.append(checksum?.algorithm.rawValue ?? 0)
             bytes.append(checksum?.kind.rawValue ?? 0)
@@ -125,6 +133,8 @@ package struct VersionRecord: Hashable, Sendable {
             attributes.appendRecord(to: &bytes)
         }
         protection?.append(to: &record)
+        if lease != 0 { record.appendLittleEndian(lease) }
+        if revision != 0 { record.appendLittleEndian(revision) }
         return record
     }
 
@@ -154,6 +164,10 @@ package struct VersionRecord: Hashable, Sendable {
             checksum: checksum, owner: owner, attributes: attributes, bodyHash: head.bodyHash, bodyID: bodyID,
             token: token)
         if head.flags.contains(.hasProtection) { record.protection = try ObjectProtection(&reader, bytes) }
+        (record.revision, record.lease) = head.stamp(in: bytes)
+        for _ in Layout.version..<bytes.byte(at: Layout.versionOffset) where try reader.readUInt64(bytes) == 0 {
+            throw RecordDamage("VersionRecord", "its revision or lease is 0")
+        }
         try reader.expectEnd(bytes)
         return record
     }

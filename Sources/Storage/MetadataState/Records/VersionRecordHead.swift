@@ -21,7 +21,7 @@ package struct VersionRecordHead: Hashable, Sendable {
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecordHead {
         typealias Layout = VersionRecord.Layout
         guard bytes.byteCount >= Layout.headByteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
-        guard bytes.byte(at: Layout.versionOffset) == Layout.version else {
+        guard (Layout.version...Layout.leasedVersion).contains(bytes.byte(at: Layout.versionOffset)) else {
             throw RecordDamage("VersionRecord", "its layout version is unknown")
         }
         let flags = VersionFlags(rawValue: bytes.byte(at: Layout.flagsOffset))
@@ -78,6 +78,16 @@ package struct VersionRecordHead: Hashable, Sendable {
         guard storageClassLength != VersionRecord.Layout.absentLength else { return nil }
         guard let text = bytes.string(storageClassRange) else { throw RecordDamage("VersionRecord", "a string is not UTF-8") }
         return text
+    }
+
+    /// As in `VersionRecord`.
+    package func stamp(in bytes: RawSpan) -> (revision: UInt64, lease: UInt64) {
+        typealias Layout = VersionRecord.Layout
+        let layout = bytes.byte(at: Layout.versionOffset)
+        return (
+            layout == Layout.version ? 0 : bytes.littleEndianUInt64(at: bytes.byteCount - 8),
+            layout == Layout.leasedVersion ? bytes.littleEndianUInt64(at: bytes.byteCount - 16) : 0
+        )
     }
 
     /// The stored body of a version with `hasSingleBody`.

@@ -11,6 +11,15 @@ package struct ListObjects: Hashable, Sendable {
     /// The bucket as it was then; `nil`: as it is.
     package var moment: Moment?
     package var read: ReadOptions
+    package var detail = Detail.none
+
+    /// What a page has besides the fields of S3's listings.
+    package enum Detail: Hashable, Sendable {
+        case none
+        case stamps
+        /// Also `contents`. A page then ends after about a megabyte.
+        case contents
+    }
 
     package init(
         bucket: BucketReference, prefix: [UInt8] = [], delimiter: [UInt8] = [], startAfter: [UInt8] = [],
@@ -53,9 +62,18 @@ package struct ListedObject: Hashable, Sendable {
     }
 }
 
+package struct ListedStamp: Hashable, Sendable {
+    package var revision: UInt64
+    package var lease: UInt64
+}
+
 package struct ListObjectsPage: Hashable, Sendable {
     /// In key order.
     package var objects = ListedObjects()
+    /// These two have one element for each object, or none (`ListObjects.detail`).
+    package var stamps: [ListedStamp] = []
+    package var contents: [SmallObject] = []
+    var contentByteCount = 0
     /// In order; each ends with the delimiter.
     package var commonPrefixes: [[UInt8]]
     /// More follow: the last key or common prefix of this page, to be given back as `startAfter`. `nil`: this was the last page.

@@ -28,6 +28,7 @@ package struct VersionEntry: Hashable, Sendable {
     package var versionID: ObjectVersionID
     package var isLatest: Bool
     package var isDeleteMarker: Bool
+    package var revision: UInt64 = 0
 }
 
 package struct ListObjectVersionsPage: Hashable, Sendable {

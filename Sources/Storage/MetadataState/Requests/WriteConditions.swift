@@ -16,20 +16,29 @@ package struct WriteConditions: Hashable, Sendable {
     package var ifMatchLastModifiedMilliseconds: UInt64?
     /// DeleteObject's `x-amz-if-match-size`.
     package var ifMatchSize: UInt64?
+    /// The object must have this revision. 0: it must not exist.
+    package var ifRevision: UInt64?
+    /// The lease must exist. Only a put and the completion of an upload look at it, and they attach the new object to it.
+    package var lease: LeaseReference?
 
     package init(
         ifMatch: [ETagMatch] = [], ifNoneMatch: [ETagMatch] = [], ifMatchLastModifiedMilliseconds: UInt64? = nil,
-        ifMatchSize: UInt64? = nil
+        ifMatchSize: UInt64? = nil, ifRevision: UInt64? = nil, lease: LeaseReference? = nil
     ) {
         self.ifMatch = ifMatch
         self.ifNoneMatch = ifNoneMatch
         self.ifMatchLastModifiedMilliseconds = ifMatchLastModifiedMilliseconds
         self.ifMatchSize = ifMatchSize
+        self.ifRevision = ifRevision
+        self.lease = lease
     }
 
     package var isEmpty: Bool {
         ifMatch.isEmpty && ifNoneMatch.isEmpty && ifMatchLastModifiedMilliseconds == nil && ifMatchSize == nil
+            && !needsCoordination
     }
+
+    var needsCoordination: Bool { ifRevision != nil || lease !== nil }
 }
 
 /// By what a request is known when it comes again.

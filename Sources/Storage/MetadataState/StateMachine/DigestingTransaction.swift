@@ -101,6 +101,13 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         }
     }
 
+    /// A record of `system`.
+    func record<Record: FieldRecord>(_ key: [UInt8]) throws(ApplyStop) -> Record? {
+        do { return try StoredRecords.read(transaction, key, in: KeySchema.system, Record.decode) } catch {
+            throw .failed(error)
+        }
+    }
+
     func contains(_ key: [UInt8], in family: ColumnFamily) throws(ApplyStop) -> Bool {
         do {
             return try transaction.withValue(key, in: family, tier: .all) { _ in true } ?? false

@@ -6,16 +6,26 @@ package enum MetadataOutcome: Sendable, Equatable {
     case change(Result<MetadataReply, EngineError>)
     /// One answer for each change of a `batchOps`, in their order.
     case batch([Result<MetadataReply, EngineError>])
+
+    package var results: [Result<MetadataReply, EngineError>] {
+        switch self {
+        case .change(let result): [result]
+        case .batch(let results): results
+        }
+    }
 }
 
 /// The answer to one change that was made.
-package enum MetadataReply: Sendable, Equatable {
+package enum MetadataReply: Sendable, Hashable {
     /// Buckets created, deleted or changed; parts put; uploads aborted.
     case done
     /// An object put, completed or updated.
     case put(PutObjectResult)
     case deleted(DeleteObjectResult)
     case uploadCreated(UploadID)
+    /// An id or a count.
+    case number(UInt64)
+    indirect case read(ReadResult?)
 }
 
 package struct PutObjectResult: Hashable, Sendable {
@@ -25,10 +35,12 @@ package struct PutObjectResult: Hashable, Sendable {
     package var lastModifiedMilliseconds: UInt64
     package var checksum: ObjectChecksum?
     package var bucketVersioning: BucketVersioning
+    /// 0 below `ClusterVersion.coordination`, and for an eventual write.
+    package var revision: UInt64
 
     package init(
         versionID: ObjectVersionID, etag: EntityTag, size: UInt64, lastModifiedMilliseconds: UInt64, checksum: ObjectChecksum?,
-        bucketVersioning: BucketVersioning
+        bucketVersioning: BucketVersioning, revision: UInt64 = 0
     ) {
         self.versionID = versionID
         self.etag = etag
@@ -36,6 +48,7 @@ package struct PutObjectResult: Hashable, Sendable {
         self.lastModifiedMilliseconds = lastModifiedMilliseconds
         self.checksum = checksum
         self.bucketVersioning = bucketVersioning
+        self.revision = revision
     }
 }
 
@@ -45,10 +58,13 @@ package struct DeleteObjectResult: Hashable, Sendable {
     package var versionID: ObjectVersionID?
     /// A delete marker was made, or the version removed was one.
     package var isDeleteMarker: Bool
+    /// That of the deletion itself. 0 if nothing changed.
+    package var revision: UInt64
 
-    package init(versionID: ObjectVersionID?, isDeleteMarker: Bool) {
+    package init(versionID: ObjectVersionID?, isDeleteMarker: Bool, revision: UInt64 = 0) {
         self.versionID = versionID
         self.isDeleteMarker = isDeleteMarker
+        self.revision = revision
     }
 }
 

@@ -39,7 +39,7 @@ extension MetadataStateMachine {
         }
     }
 
-    private mutating func loadBucket(
+    mutating func loadBucket(
         _ name: String, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketEntry? {
         if let entry = bucketCache[name] { return entry }
@@ -198,7 +198,7 @@ extension MetadataStateMachine {
         let documentsKey = KeySchema.bucketDocuments(bucket.id)
         let documents = try writer.read(documentsKey, in: KeySchema.system, BucketDocuments.decode)
 
-        for upload in uploads { try remove(upload, from: bucket, &writer, &effects) }
+        for upload in uploads { try remove(upload, from: bucket, context, &writer, &effects) }
         try writer.update(KeySchema.quota(of: bucket.id)) { $0 = QuotaRecord?.none }
         try writer.update(KeySchema.lifecycle(of: bucket.id)) { $0 = LifecycleProgress?.none }
         writer.delete(KeySchema.bucket(bucket.name), in: KeySchema.buckets, removing: entry.recordContribution)

@@ -32,7 +32,11 @@ extension MetadataStateMachine {
         }
         let state = try keyState(bucket, request.upload.key, writer)
         try refuse(request.conditions.refusal(state.newest))
-        let inlineBytes = try gatherInline(chosen, of: uploadID, writer)
+        let isExternal = chosen.contains { $0.record.location.isExternal }
+        let inlineBytes =
+            try isExternal ? gatherDescriptions(chosen, of: uploadID, writer) : gatherInline(chosen, of: uploadID, writer)
+        var lease: UInt64 = 0
+        if let reference = request.conditions.lease { lease = try attachable(reference, state, writer) }
 
         // The bodies change hands: as parts they are forgotten, not released.
         let chosenNumbers = Set(chosen.map(\.number))
@@ -42,12 +46,17 @@ extension MetadataStateMachine {
         try charge(bucket, bytes: 0 &- size, objects: 0, &writer)
         try remove(
             LoadedUpload(key: uploadKey, id: uploadID, contribution: upload.contribution, parts: unnamed), from: bucket,
-            &writer, &effects)
+            context, &writer, &effects)
 
         var record = VersionRecord(
             flags: .hasManifest, modifiedMilliseconds: context.timestamp, size: size, etag: Self.etag(of: chosen),
             checksum: checksum, owner: upload.record.owner, attributes: upload.record.attributes, bodyHash: 0, bodyID: nil)
         try protect(&record, as: upload.record.protection, in: bucket, context, writer)
+        record.lease = lease
+        if isExternal {
+            record.flags.insert(.isExternal)
+            record.protection = ObjectProtection(lock: record.protection?.lock ?? ObjectLock())
+        }
         if inlineBytes.readableBytes > 0 {
             record.flags.insert(.hasInline)
             record.bodyHash = unsafe inlineBytes.withUnsafeReadableBytes { unsafe BodyHash.hash($0) }
@@ -56,6 +65,10 @@ extension MetadataStateMachine {
             upload: uploadID, parts: chosen.map { ManifestRecord.Part(number: $0.number, record: $0.record) })
         let content = NewContent(inlineBytes: .inline(inlineBytes), manifest: manifest)
         let versionID = try place(&record, content, over: state, context, &writer, &effects)
+        // The object refers to these descriptions by now.
+        for part in chosen where isExternal {
+            try releaseContent(of: part, uploadID, uploadKey, in: bucket, context, &writer, &effects)
+        }
         return .put(Self.result(record, versionID, bucket))
     }
 
@@ -117,6 +130,25 @@ extension MetadataStateMachine {
         return buffer
     }
 
+    private func gatherDescriptions(
+        _ parts: [LoadedPart], of upload: UploadID, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> ByteBuffer {
+        var bytes: [UInt8] = []
+        for part in parts {
+            guard part.record.location.isExternal else {
+                throw .refused(.invalidArgument, "either all parts of an object are external, or none is")
+            }
+            guard let description = try writer.readInline(KeySchema.inlinePart(upload, part.number)) else {
+                throw .damaged("PartRecord", "its description is missing")
+            }
+            bytes.appendField(description)
+            guard bytes.count <= ExternalParts.byteCountMax else {
+                throw .refused(.limitExceeded, "the descriptions of an object's parts have more than 2 MiB")
+            }
+        }
+        return ByteBuffer(bytes: bytes)
+    }
+
     /// Takes a part out of `parts` whose body is about to be named by the object: `bodies` forgets the part now and names the
     /// version when that is placed.
     private func forget(
@@ -124,7 +156,7 @@ extension MetadataStateMachine {
     ) {
         writer.delete(part.key, in: KeySchema.parts, removing: part.contribution)
         switch part.record.location {
-        case .empty: break
+        case .empty, .external: break
         case .inline: writer.deleteInline(KeySchema.inlinePart(upload, part.number))
         case .stored(let id):
             let reference = BodyReference(.part(key: part.key), length: part.record.storedSize)

@@ -38,10 +38,13 @@ struct ChangedVersion {
     var size: UInt64 = 0
     var etag = EntityTag(high: 0, low: 0)
     var tags: [ResourceTag] = []
+    var revision: UInt64 = 0
 }
 
 extension ChangedVersion {
-    init(_ record: borrowing VersionRecord) { self.init(size: record.size, etag: record.etag, tags: record.attributes.tags) }
+    init(_ record: borrowing VersionRecord) {
+        self.init(size: record.size, etag: record.etag, tags: record.attributes.tags, revision: record.revision)
+    }
 }
 
 extension MetadataStateMachine {
@@ -62,7 +65,7 @@ extension MetadataStateMachine {
         let change = ChangeRecord(
             kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
             bucketID: bucket.id, key: key,
-            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags
+            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision
         ).encode()
         feed.byteCount += UInt64(change.count)
         writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)

@@ -90,7 +90,7 @@ extension MetadataStateMachine {
             let key = KeySchema.upload(bucket.id, item.key.bytes, id)
             guard try writer.read(key, in: KeySchema.uploads, { _ in })?.contribution == item.record else { return }
             let upload = LoadedUpload(key: key, id: id, contribution: item.record, parts: try loadParts(of: id, writer))
-            try remove(upload, from: bucket, &writer, &effects)
+            try remove(upload, from: bucket, context, &writer, &effects)
             totals.uploadCount += 1
             totals.byteCount &+= upload.parts.byteCount
         }

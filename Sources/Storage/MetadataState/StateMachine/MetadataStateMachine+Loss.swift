@@ -32,7 +32,7 @@ extension MetadataStateMachine {
         digest = writer.digest
     }
 
-    private static func failure(_ stop: ApplyStop) -> MetadataStoreFailure {
+    static func failure(_ stop: ApplyStop) -> MetadataStoreFailure {
         switch stop {
         case .failed(let failure): failure
         case .refused(let refusal): .damaged(RecordDamage("BucketRecord", "\(refusal)"))
@@ -98,7 +98,10 @@ extension MetadataStateMachine {
         try releaseContent(of: version, keepsInline: false, &writer, &effects)
         var change = CounterChange()
         change.removeVersion(size: record.size)
-        if version.position == state.newest?.position { change.objects = -1 }
+        if version.position == state.newest?.position {
+            change.objects = -1
+            try attach(state, to: 0, &writer)
+        }
         if bucket.versioning == .unversioned {
             writer.delete(version.key, in: KeySchema.objects, removing: version.contribution)
         } else {

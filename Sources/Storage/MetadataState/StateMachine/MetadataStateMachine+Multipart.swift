@@ -88,9 +88,11 @@ extension MetadataStateMachine {
         let bucket = try bucket(request.upload.bucket, writer)
         try refuse(RecordLimits.violation(request.checksum))
         let upload = try upload(request.upload, bucket, writer)
-        let isEncrypted = upload?.stored.record.protection?.isEncrypted ?? false
+        var isEncrypted = upload?.stored.record.protection?.isEncrypted ?? false
+        // The bytes of an external body are not ours to encrypt.
+        if case .external = request.body { isEncrypted = false }
         try refuse(RecordLimits.violation(request.body, isEncrypted: isEncrypted))
-        if case .external = request.body { throw .refused(.invalidArgument, "a part cannot be elsewhere") }
+        if case .external = request.body, coordination == nil { throw .refused(.invalidArgument, "a part cannot be elsewhere") }
         guard (1...Self.partCountMax).contains(request.number), request.etag.partCount == 0 else {
             throw .refused(.invalidArgument, "a part's number is not between 1 and 10,000, or its tag not an MD5")
         }
@@ -108,7 +110,10 @@ extension MetadataStateMachine {
         try requireRoom(in: bucket, bytes: Int(size) - Int(oldSize), objects: 0, writer)
 
         try charge(bucket, bytes: size &- oldSize, objects: 0, &writer)
-        if let old { releaseContent(of: old.record, key, request.upload.uploadID, request.number, &writer, &effects) }
+        if let old {
+            let part = LoadedPart(key: key, number: request.number, record: old.record, contribution: old.contribution)
+            try releaseContent(of: part, request.upload.uploadID, upload.key, in: bucket, context, &writer, &effects)
+        }
         var record = PartRecord(
             modifiedMilliseconds: context.timestamp, size: size, etag: request.etag,
             checksum: request.checksum, crc64: request.crc64, location: .empty, isEncrypted: isEncrypted)
@@ -121,7 +126,12 @@ extension MetadataStateMachine {
                     unsafe writer.putInline($0, for: inlineKey)
                 }
             }
-        case .external: preconditionFailure("a part that is elsewhere was refused")
+        case .external(let description, _):
+            unsafe description.withUnsafeReadableBytes {
+                record.location = unsafe .external(hash: BodyHash.hash($0))
+                unsafe writer.putInline($0, for: KeySchema.inlinePart(request.upload.uploadID, request.number))
+            }
+            try refer(to: Array(description.readableBytesView), account: bucket.owner, &writer)
         case .stored(let stored):
             record.location = .stored(stored.id)
             putReference(stored.id, BodyReference(.part(key: key), length: stored.length), &writer)
@@ -132,7 +142,8 @@ extension MetadataStateMachine {
     }
 
     mutating func abortMultipartUpload(
-        _ request: MultipartUploadReference, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ request: MultipartUploadReference, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
         let bucket = try bucket(request.bucket, writer)
@@ -141,32 +152,41 @@ extension MetadataStateMachine {
 
         let loaded = LoadedUpload(
             key: upload.key, id: request.uploadID, contribution: upload.stored.contribution, parts: parts)
-        try remove(loaded, from: bucket, &writer, &effects)
+        try remove(loaded, from: bucket, context, &writer, &effects)
         return .done
     }
 
     // MARK: Removing
 
-    func remove(
-        _ upload: LoadedUpload, from bucket: BucketView, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+    mutating func remove(
+        _ upload: LoadedUpload, from bucket: BucketView, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         try charge(bucket, bytes: 0 &- upload.parts.byteCount, objects: -1, &writer)
         for part in upload.parts {
-            releaseContent(of: part.record, part.key, upload.id, part.number, &writer, &effects)
+            try releaseContent(of: part, upload.id, upload.key, in: bucket, context, &writer, &effects)
             writer.delete(part.key, in: KeySchema.parts, removing: part.contribution)
         }
         writer.delete(upload.key, in: KeySchema.uploads, removing: upload.contribution)
     }
 
-    private func releaseContent(
-        of part: PartRecord, _ key: [UInt8], _ upload: UploadID, _ number: UInt16,
+    mutating func releaseContent(
+        of part: LoadedPart, _ upload: UploadID, _ uploadKey: [UInt8], in bucket: BucketView, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
-    ) {
-        switch part.location {
+    ) throws(ApplyStop) {
+        let inlineKey = KeySchema.inlinePart(upload, part.number)
+        switch part.record.location {
         case .empty: break
-        case .inline: writer.deleteInline(KeySchema.inlinePart(upload, number))
-        case .stored(let id): release(id, BodyReference(.part(key: key), length: part.storedSize), &writer, &effects)
+        case .inline: writer.deleteInline(inlineKey)
+        case .stored(let id):
+            release(id, BodyReference(.part(key: part.key), length: part.record.storedSize), &writer, &effects)
+        case .external:
+            guard let description = try writer.readInline(inlineKey),
+                let key = unsafe KeySchema.objectKey(in: uploadKey.span.bytes)
+            else { throw .damaged("PartRecord", "its description is missing") }
+            try release((description, part.record.size), of: key, in: bucket, context, &writer)
+            writer.deleteInline(inlineKey)
         }
     }
 }

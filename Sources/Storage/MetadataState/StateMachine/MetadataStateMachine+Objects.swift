@@ -26,6 +26,7 @@ extension MetadataStateMachine {
         var record = VersionRecord(
             flags: [], modifiedMilliseconds: context.timestamp, size: size, etag: request.etag,
             checksum: request.checksum, owner: request.owner, attributes: request.attributes, bodyHash: 0, bodyID: nil)
+        if let lease = request.conditions.lease { record.lease = try attachable(lease, state, writer) }
         if request.protection !== nil || bucket.controls.hasDeadlines {
             try protect(&record, as: request.protection, in: bucket, context, writer)
         }
@@ -52,7 +53,7 @@ extension MetadataStateMachine {
         PutObjectResult(
             versionID: versionID, etag: record.etag, size: record.size,
             lastModifiedMilliseconds: record.modifiedMilliseconds, checksum: record.checksum,
-            bucketVersioning: bucket.versioning)
+            bucketVersioning: bucket.versioning, revision: record.revision)
     }
 
     /// Hides the object or removes it, or removes the version that is named.
@@ -76,15 +77,16 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> DeleteObjectResult {
         if state.bucket.versioning == .unversioned {
-            if let newest = state.newest { try remove(newest, from: state, context, &writer, &effects) }
-            return DeleteObjectResult(versionID: nil, isDeleteMarker: false)
+            var result = DeleteObjectResult(versionID: nil, isDeleteMarker: false)
+            if let newest = state.newest { result.revision = try remove(newest, from: state, context, &writer, &effects) }
+            return result
         }
         var marker = VersionRecord(
             flags: .isDeleteMarker, modifiedMilliseconds: try time(in: state.bucket, context, writer), size: 0,
             etag: EntityTag(high: 0, low: 0),
             checksum: nil, owner: owner, attributes: StoredAttributes(), bodyHash: 0, bodyID: nil)
         let versionID = try place(&marker, NewContent(), over: state, context, &writer, &effects)
-        return DeleteObjectResult(versionID: versionID, isDeleteMarker: true)
+        return DeleteObjectResult(versionID: versionID, isDeleteMarker: true, revision: marker.revision)
     }
 
     private mutating func deleteVersion(
@@ -96,11 +98,12 @@ extension MetadataStateMachine {
         try refuse(request.conditions.refusal(named))
         if let named, try isLocked(named, request.release ?? LockRelease(), context, writer) { throw .refused(.objectLocked) }
 
-        if let named { try remove(named, from: state, context, &writer, &effects) }
+        var revision: UInt64 = 0
+        if let named { revision = try remove(named, from: state, context, &writer, &effects) }
         return .deleted(
             DeleteObjectResult(
                 versionID: state.bucket.versioning == .unversioned ? nil : versionID,
-                isDeleteMarker: named?.head.isDeleteMarker ?? false))
+                isDeleteMarker: named?.head.isDeleteMarker ?? false, revision: revision))
     }
 
     /// Replaces the attributes of the newest version where that makes no new version.
@@ -120,7 +123,7 @@ extension MetadataStateMachine {
             throw .refused(.invalidArgument, "the newest version has an id: a copy makes the null version")
         }
         guard object.head.etag == request.expectedETag else {
-            throw .refused(.preconditionFailed, "the object has been replaced")
+            throw .refused(EngineError(.preconditionFailed, "the object has been replaced").about(object))
         }
         guard let stored = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode) else {
             throw .damaged("VersionRecord", "it cannot be read again")
@@ -133,6 +136,7 @@ extension MetadataStateMachine {
             try refuse(RecordLimits.violation(record.attributes))
         }
         record.modifiedMilliseconds = try time(in: bucket, context, writer)
+        record.revision = nextRevision(context)
         writer.put(record.encode(), for: object.key, in: KeySchema.objects, replacing: object.contribution)
         keep(
             .metadataChanged, of: bucket, context, key: request.key.bytes, versionID: .null, version: ChangedVersion(record),
@@ -148,13 +152,15 @@ extension MetadataStateMachine {
         try refuse(request.conditions.refusal(state.newest))
         if let expected = request.versionID {
             let id = state.newest.map { $0.head.flags.versionID(at: $0.position) }
-            guard id == expected else { throw .refused(.preconditionFailed, "the newest version is another one") }
+            guard id == expected else {
+                throw .refused(EngineError(.preconditionFailed, "the newest version is another one").about(state.object))
+            }
         }
         if request.tags.isEmpty, request.mayHaveMoreTags { return .done }
         guard let object = state.object else { throw .refused(Self.absence(state)) }
         let tags = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode)?.record.attributes.tags ?? []
         guard request.tags.allSatisfy(tags.contains), request.mayHaveMoreTags || tags.count == request.tags.count else {
-            throw .refused(.preconditionFailed, "the tags are others")
+            throw .refused(EngineError(.preconditionFailed, "the tags are others").about(object))
         }
         return .done
     }

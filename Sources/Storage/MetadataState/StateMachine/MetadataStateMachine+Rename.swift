@@ -21,7 +21,9 @@ extension MetadataStateMachine {
         guard let object = source.object else { throw .refused(Self.absence(source)) }
         try refuse(request.sourceConditions.refusal(object))
         // "No such key" is about the source.
-        if let refusal = request.conditions.refusal(destination.newest) { throw .refused(.preconditionFailed, refusal.detail) }
+        if let refusal = request.conditions.refusal(destination.newest) {
+            throw .refused(EngineError(.preconditionFailed, refusal.detail).about(destination.object))
+        }
         if !request.emptiedPrefix.isEmpty { try requireLast(request.source, of: request.emptiedPrefix, bucket, writer) }
 
         if bucket.controls.isUnderQuota {

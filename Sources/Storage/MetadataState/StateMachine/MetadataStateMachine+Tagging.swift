@@ -44,6 +44,7 @@ extension MetadataStateMachine {
         try refuse(RecordLimits.violation(record.attributes))
 
         let id = version.head.flags.versionID(at: version.position)
+        record.revision = nextRevision(context)
         writer.put(record.encode(), for: version.key, in: KeySchema.objects, replacing: version.contribution)
         keep(kind, of: bucket, context, key: key.bytes, versionID: id, version: ChangedVersion(record), &writer)
         return .put(Self.result(record, id, bucket))

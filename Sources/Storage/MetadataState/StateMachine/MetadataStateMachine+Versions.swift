@@ -10,6 +10,8 @@ struct StoredVersion {
     let head: VersionRecordHead
     let bodyID: BodyID?
     let contribution: StateDigest
+    let revision: UInt64
+    let lease: UInt64
 }
 
 /// One key of a bucket, and its newest version before the change.
@@ -113,26 +115,30 @@ extension MetadataStateMachine {
         }
     }
 
+    private typealias Front = (head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64))
+
     private static func decodeHead(
         _ bytes: RawSpan
-    ) throws(RecordDamage) -> (head: VersionRecordHead, bodyID: BodyID?) {
+    ) throws(RecordDamage) -> Front {
         let head = try VersionRecordHead.decode(bytes)
-        return (head, head.bodyID(in: bytes))
+        return (head, head.bodyID(in: bytes), head.stamp(in: bytes))
     }
 
     private static func storedVersion(
-        _ key: [UInt8], _ position: CommitPosition, _ stored: Stored<(head: VersionRecordHead, bodyID: BodyID?)>
+        _ key: [UInt8], _ position: CommitPosition, _ stored: Stored<Front>
     ) -> StoredVersion {
-        StoredVersion(
+        let (revision, lease) = stored.record.stamp
+        return StoredVersion(
             key: key, position: position, head: stored.record.head, bodyID: stored.record.bodyID,
-            contribution: stored.contribution)
+            contribution: stored.contribution, revision: revision == 0 ? stored.contribution.legacyRevision : revision,
+            lease: lease)
     }
 
     // MARK: Placing
 
     /// Writes a version as the key's newest one, and removes the one that it replaces. Nothing is refused from here on.
     ///
-    /// - Parameter record: all but whether it is the null version, which is added.
+    /// - Parameter record: all but its revision and whether it is the null version, which are added.
     /// - Returns: the id that the version has.
     mutating func place(
         _ record: inout VersionRecord, _ content: NewContent, over state: KeyState, _ context: ChangeContext,
@@ -157,16 +163,20 @@ extension MetadataStateMachine {
         change.objects = (record.flags.contains(.isDeleteMarker) ? 0 : 1) - (state.object == nil ? 0 : 1)
         change.addVersion(size: record.size)
 
+        record.revision = nextRevision(context)
+        try attach(state, to: record.lease, &writer)
         let isSameKey = isUnversioned && replaced != nil
         if let replaced {
             change.removeVersion(size: replaced.head.size)
             let keepsInline = isSameKey && record.flags.contains(.hasInline)
+            try releaseBodies(of: replaced, state, context, &writer)
             try releaseContent(of: replaced, keepsInline: keepsInline, &writer, &effects)
             if !isSameKey { writer.delete(replaced.key, in: KeySchema.objects, removing: replaced.contribution) }
         }
         writer.put(
             record.encode(), for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
         try putContent(content, record, key, &writer)
+        if record.flags.contains(.isExternal) { try referToBodies(of: key, record.flags, account: state.bucket.owner, &writer) }
         try count(change, in: state.bucket, &writer)
         let versionID = record.flags.versionID(at: position)
         keep(
@@ -200,14 +210,17 @@ extension MetadataStateMachine {
 
     // MARK: Removing
 
-    /// Removes a version for good.
+    /// Removes a version for good. - Returns: the revision of the removal.
+    @discardableResult
     mutating func remove(
         _ version: StoredVersion, from state: KeyState, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
-    ) throws(ApplyStop) {
+    ) throws(ApplyStop) -> UInt64 {
+        let revision = nextRevision(context)
         var change = CounterChange()
         change.removeVersion(size: version.head.size)
         writer.delete(version.key, in: KeySchema.objects, removing: version.contribution)
+        try releaseBodies(of: version, state, context, &writer)
         try releaseContent(of: version, keepsInline: false, &writer, &effects)
         if version.position == state.newest?.position {
             // In a bucket that was never versioned nothing can be below.
@@ -215,13 +228,16 @@ extension MetadataStateMachine {
             let isObjectBelow = below.map { !$0.head.isDeleteMarker } ?? false
             change.objects = (isObjectBelow ? 1 : 0) - (version.head.isDeleteMarker ? 0 : 1)
             if let below, below.head.isNull { deleteNullIndex(state, below, &writer) }
+            try attach(state, to: 0, &writer)
+            if let below, isObjectBelow, revision != 0 { try uncover(below, revision: revision, &writer) }
         } else if version.head.isNull {
             deleteNullIndex(state, version, &writer)
         }
         try count(change, in: state.bucket, &writer)
         keep(
             .objectDeleted, of: state.bucket, context, key: state.objectKey,
-            versionID: version.head.flags.versionID(at: version.position), &writer)
+            versionID: version.head.flags.versionID(at: version.position), version: ChangedVersion(revision: revision), &writer)
+        return revision
     }
 
     /// Gives up the bytes of a version whose record goes or is overwritten.

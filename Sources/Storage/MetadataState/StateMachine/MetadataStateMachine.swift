@@ -26,6 +26,12 @@ package struct MetadataStateMachine {
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
     var feed: FeedState
+    /// Whether the rules of `ClusterVersion.coordination` are in force. A state that has once followed them always does.
+    package var coordinates = false
+    var coordination: CoordinationState?
+    private var storedCoordination: Stored<CoordinationState>?
+    /// What the operation in progress has read (`ReadObject`).
+    var readByteCount = 0
     private var hasFormat: Bool
     private var hasFailed = false
 
@@ -46,6 +52,12 @@ package struct MetadataStateMachine {
             Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.accessState, $0.encode()))
         }
         feed = try FeedState(loading: reader)
+        let coordination = try StoredRecords.read(
+            reader, KeySchema.coordination, in: KeySchema.system, CoordinationState.decode)
+        self.coordination = coordination
+        storedCoordination = coordination.map {
+            Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.coordination, $0.encode()))
+        }
         nextBucketID = nextBucket?.id ?? BucketID(1)
         storedNextBucketID = nextBucketID
         nextBucketContribution = nextBucket.map {
@@ -67,6 +79,10 @@ package struct MetadataStateMachine {
         var writer = DigestingTransaction(transaction, digest: digest)
         let outcome: MetadataOutcome
         do throws(MetadataStoreFailure) {
+            if let refusal = try begin(operation, &writer) {
+                digest = writer.digest
+                return try refuse(operation, at: index, refusal, in: transaction, effects: &effects)
+            }
             switch operation.payload {
             case .change(let change):
                 let context = ChangeContext(operation, index, 0)
@@ -76,6 +92,9 @@ package struct MetadataStateMachine {
             case .transaction(let changes):
                 outcome = .batch(try makeAll(changes, of: operation, at: index, transaction, &writer, &effects))
             }
+            if let attempt = operation.cause?.request {
+                do throws(ApplyStop) { try remember(attempt, operation, outcome, &writer) } catch { throw Self.failure(error) }
+            }
         } catch {
             hasFailed = true
             throw error
@@ -83,6 +102,22 @@ package struct MetadataStateMachine {
         digest = writer.digest
         appliedIndex = index
         return outcome
+    }
+
+    /// - Returns: why the operation must not be looked at, if so.
+    private mutating func begin(_ operation: MetadataOperation, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(MetadataStoreFailure) -> EngineError?
+    {
+        readByteCount = 0
+        do throws(ApplyStop) {
+            if coordinates, case nil = coordination {
+                coordination = CoordinationState()
+                // A small state needs no further step.
+                _ = try countExternalBodies(&writer)
+            }
+            guard let attempt = operation.cause?.request else { return nil }
+            return try refusal(of: attempt, writer)
+        } catch { throw Self.failure(error) }
     }
 
     /// Passes an operation that is refused before it is looked at, alike on each replica. Its body will be named by nothing.
@@ -127,6 +162,12 @@ package struct MetadataStateMachine {
             writer.put(
                 entry.counters.encode(), for: KeySchema.counters(entry.record.id), in: KeySchema.system,
                 replacing: entry.countersContribution)
+        }
+        if let coordination, coordination != storedCoordination?.record {
+            let contribution = writer.put(
+                coordination.encode(), for: KeySchema.coordination, in: KeySchema.system,
+                replacing: storedCoordination?.contribution)
+            storedCoordination = Stored(record: coordination, contribution: contribution)
         }
         if nextBucketID != storedNextBucketID {
             nextBucketContribution = writer.put(
@@ -198,7 +239,9 @@ package struct MetadataStateMachine {
             do throws(ApplyStop) {
                 return .success(try perform(change, context, &writer, &effects))
             } catch {
-                guard case .refused(let refusal) = error else { throw error }
+                guard case .refused(var refusal) = error else { throw error }
+                // A refusal is replicated state, which must be the same on members of an earlier release.
+                if case nil = coordination { refusal.revision = nil }
                 precondition(writer.writeCount == writeCountBefore, "a refusal is decided before the first write")
                 try releaseBody(namedBy: change, writer, &effects)
                 return .failure(refusal)
@@ -226,7 +269,7 @@ package struct MetadataStateMachine {
         case .createMultipartUpload(let request): try createMultipartUpload(request, context, &writer)
         case .putPart(let request): try putPart(request, context, &writer, &effects)
         case .completeMultipartUpload(let request): try completeMultipartUpload(request, context, &writer, &effects)
-        case .abortMultipartUpload(let request): try abortMultipartUpload(request, &writer, &effects)
+        case .abortMultipartUpload(let request): try abortMultipartUpload(request, context, &writer, &effects)
         case .setObjectTagging(let request): try setObjectTagging(request, context, &writer)
         case .setObjectACL(let request): try setObjectACL(request, context, &writer)
         case .setBucketTagging(let request): try setBucketTagging(request, context, &writer)
@@ -243,6 +286,15 @@ package struct MetadataStateMachine {
         case .pauseLifecycle(let request): try pauseLifecycle(request, &writer)
         case .markTime(let request): try markTime(request, &writer)
         case .rewrapKey(let request): try rewrapKey(request, &writer)
+        case .readObject(let request): try readObject(request, writer)
+        case .grantLease(let request): try grantLease(request, context, &writer)
+        case .revokeLease(let request): try revokeLease(request, context, &writer, &effects)
+        case .claimLeases: try claimLeases(context, &writer)
+        case .keepLeases(let request): try keepLeases(request, context, &writer, &effects)
+        case .acknowledgeReleased(let request): try acknowledgeReleased(request, &writer)
+        case .countExternalBodies: try countExternalBodies(&writer)
+        case .fenceRequest(let request): try fenceRequest(request.attempt, context, &writer)
+        case .forgetRequests(let request): try forgetRequests(request, context, &writer)
         }
     }
 }

@@ -99,6 +99,7 @@ extension StateChecker {
             size &+= part.record.size
             switch part.record.location {
             case .empty: break
+            case .external: inlineSize = UInt64(inlineByteCount)
             case .inline: inlineSize &+= part.record.storedSize
             case .stored(let id): try expectReference(id, BodyReference(.version(key: key), length: part.record.storedSize))
             }

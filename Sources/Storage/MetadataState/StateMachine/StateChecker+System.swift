@@ -35,7 +35,7 @@ extension StateChecker {
                 _ = try checker.read(key, in: KeySchema.system, AbandonedRecord.decode)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
-                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key)
+                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), !Self.isCoordination(key)
             {
                 checker.report.add("system \(Self.hex(key)): its kind is unknown")
             }
@@ -173,6 +173,8 @@ extension StateChecker {
                 unsafe bytes.withUnsafeBytes { unsafe (byteCount: $0.count, hash: BodyHash.hash($0)) }
             }
             switch record.location {
+            case .external(let hash):
+                if inline?.hash != hash { problem("its description does not match its hash") }
             case .empty:
                 if record.size != 0 || inline != nil { problem("an empty part has bytes") }
             case .inline(let hash):

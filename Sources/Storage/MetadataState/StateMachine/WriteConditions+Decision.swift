@@ -3,7 +3,6 @@ extension WriteConditions {
     ///
     /// - Parameter newest: the version that they are about, with its position; a delete marker counts as no object.
     func refusal(_ newest: (head: VersionRecordHead, position: CommitPosition)?) -> EngineError? {
-        if isEmpty { return nil }
         guard let newest, !newest.head.isDeleteMarker else {
             guard !ifMatch.isEmpty || ifMatchLastModifiedMilliseconds != nil || ifMatchSize != nil else { return nil }
             guard let newest else { return EngineError(.noSuchKey) }
@@ -29,7 +28,21 @@ extension WriteConditions {
     }
 
     func refusal(_ version: StoredVersion?) -> EngineError? {
-        refusal(version.map { ($0.head, $0.position) })
+        if isEmpty { return nil }
+        let object = version?.head.isDeleteMarker == false ? version : nil
+        if let ifRevision, ifRevision != object?.revision ?? 0 {
+            return EngineError(.preconditionFailed, "x-rustfs-if-revision").about(object)
+        }
+        return refusal(version.map { ($0.head, $0.position) })?.about(object)
+    }
+}
+
+extension EngineError {
+    /// With the revision of the object that a condition has failed on.
+    func about(_ object: StoredVersion?) -> EngineError {
+        var error = self
+        error.revision = object?.revision ?? 0
+        return error
     }
 }
 

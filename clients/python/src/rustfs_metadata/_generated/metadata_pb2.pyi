@@ -20,6 +20,22 @@ class AbortMultipartUploadResponse(_message.Message):
     applied_index: int
     def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
+class AcknowledgeReleasedBodiesRequest(_message.Message):
+    __slots__ = ["bucket", "ids"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    IDS_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    ids: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, bucket: _Optional[str] = ..., ids: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class AcknowledgeReleasedBodiesResponse(_message.Message):
+    __slots__ = ["applied_index", "count"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    count: int
+    def __init__(self, count: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
+
 class Attributes(_message.Message):
     __slots__ = ["cache_control", "content_disposition", "content_encoding", "content_language", "content_type", "expires", "tags", "user_metadata"]
     class UserMetadataEntry(_message.Message):
@@ -65,7 +81,7 @@ class Bucket(_message.Message):
     def __init__(self, name: _Optional[str] = ..., created_ms: _Optional[int] = ..., owner: _Optional[str] = ..., versioning: _Optional[_Union[Bucket.Versioning, str]] = ...) -> None: ...
 
 class Change(_message.Message):
-    __slots__ = ["actor", "bucket", "etag", "key", "kind", "position", "size", "tags", "time_ms", "version_id"]
+    __slots__ = ["actor", "bucket", "content", "etag", "key", "kind", "lease_ended", "position", "revision", "size", "tags", "time_ms", "version_id"]
     class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     ACCESS_CONTROL_LIST_CHANGED: Change.Kind
@@ -74,14 +90,17 @@ class Change(_message.Message):
     BUCKET_CREATED: Change.Kind
     BUCKET_DELETED: Change.Kind
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CONTENT_FIELD_NUMBER: _ClassVar[int]
     DELETE_MARKER_CREATED: Change.Kind
     ETAG_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
+    LEASE_ENDED_FIELD_NUMBER: _ClassVar[int]
     METADATA_CHANGED: Change.Kind
     OBJECT_CREATED: Change.Kind
     OBJECT_DELETED: Change.Kind
     POSITION_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     SIZE_FIELD_NUMBER: _ClassVar[int]
     TAGS_CHANGED: Change.Kind
     TAGS_FIELD_NUMBER: _ClassVar[int]
@@ -90,15 +109,18 @@ class Change(_message.Message):
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     actor: str
     bucket: str
+    content: Content
     etag: str
     key: str
     kind: Change.Kind
+    lease_ended: bool
     position: Position
+    revision: int
     size: int
     tags: _containers.RepeatedCompositeFieldContainer[Tag]
     time_ms: int
     version_id: str
-    def __init__(self, position: _Optional[_Union[Position, _Mapping]] = ..., kind: _Optional[_Union[Change.Kind, str]] = ..., time_ms: _Optional[int] = ..., bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., size: _Optional[int] = ..., etag: _Optional[str] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ..., actor: _Optional[str] = ...) -> None: ...
+    def __init__(self, position: _Optional[_Union[Position, _Mapping]] = ..., kind: _Optional[_Union[Change.Kind, str]] = ..., time_ms: _Optional[int] = ..., bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., size: _Optional[int] = ..., etag: _Optional[str] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ..., actor: _Optional[str] = ..., revision: _Optional[int] = ..., content: _Optional[_Union[Content, _Mapping]] = ..., lease_ended: bool = ...) -> None: ...
 
 class Check(_message.Message):
     __slots__ = ["bucket", "conditions", "key", "tags", "version_id"]
@@ -123,12 +145,16 @@ class CommitRequest(_message.Message):
 class CommitResponse(_message.Message):
     __slots__ = ["applied_index", "results"]
     class Result(_message.Message):
-        __slots__ = ["delete", "put"]
+        __slots__ = ["delete", "get", "put", "revision"]
         DELETE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
         PUT_FIELD_NUMBER: _ClassVar[int]
+        REVISION_FIELD_NUMBER: _ClassVar[int]
         delete: DeleteObjectResponse
+        get: GetObjectResponse
         put: PutObjectResponse
-        def __init__(self, put: _Optional[_Union[PutObjectResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectResponse, _Mapping]] = ...) -> None: ...
+        revision: int
+        def __init__(self, put: _Optional[_Union[PutObjectResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectResponse, _Mapping]] = ..., get: _Optional[_Union[GetObjectResponse, _Mapping]] = ..., revision: _Optional[int] = ...) -> None: ...
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
@@ -136,22 +162,36 @@ class CommitResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[CommitResponse.Result, _Mapping]]] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
 class CompleteMultipartUploadRequest(_message.Message):
-    __slots__ = ["conditions", "parts", "upload"]
+    __slots__ = ["conditions", "lease", "parts", "upload"]
     CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
     PARTS_FIELD_NUMBER: _ClassVar[int]
     UPLOAD_FIELD_NUMBER: _ClassVar[int]
     conditions: Conditions
+    lease: int
     parts: _containers.RepeatedCompositeFieldContainer[Part]
     upload: MultipartUpload
-    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
+    def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., lease: _Optional[int] = ...) -> None: ...
 
 class Conditions(_message.Message):
-    __slots__ = ["if_absent", "if_match"]
+    __slots__ = ["if_absent", "if_match", "if_revision"]
     IF_ABSENT_FIELD_NUMBER: _ClassVar[int]
     IF_MATCH_FIELD_NUMBER: _ClassVar[int]
+    IF_REVISION_FIELD_NUMBER: _ClassVar[int]
     if_absent: bool
     if_match: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, if_absent: bool = ..., if_match: _Optional[_Iterable[str]] = ...) -> None: ...
+    if_revision: int
+    def __init__(self, if_absent: bool = ..., if_match: _Optional[_Iterable[str]] = ..., if_revision: _Optional[int] = ...) -> None: ...
+
+class Content(_message.Message):
+    __slots__ = ["data", "external", "external_parts"]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    EXTERNAL_FIELD_NUMBER: _ClassVar[int]
+    EXTERNAL_PARTS_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    external: bytes
+    external_parts: _containers.RepeatedCompositeFieldContainer[ExternalBody]
+    def __init__(self, data: _Optional[bytes] = ..., external: _Optional[bytes] = ..., external_parts: _Optional[_Iterable[_Union[ExternalBody, _Mapping]]] = ...) -> None: ...
 
 class CreateBucketRequest(_message.Message):
     __slots__ = ["bucket"]
@@ -166,14 +206,16 @@ class CreateBucketResponse(_message.Message):
     def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
 class CreateMultipartUploadRequest(_message.Message):
-    __slots__ = ["attributes", "bucket", "key"]
+    __slots__ = ["attributes", "bucket", "key", "modified_ms"]
     ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
     attributes: Attributes
     bucket: str
     key: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ...) -> None: ...
+    modified_ms: int
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., modified_ms: _Optional[int] = ...) -> None: ...
 
 class CreateMultipartUploadResponse(_message.Message):
     __slots__ = ["applied_index", "upload"]
@@ -210,14 +252,16 @@ class DeleteObjectRequest(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., consistency: _Optional[_Union[WriteConsistency, str]] = ...) -> None: ...
 
 class DeleteObjectResponse(_message.Message):
-    __slots__ = ["applied_index", "is_delete_marker", "version_id"]
+    __slots__ = ["applied_index", "is_delete_marker", "revision", "version_id"]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     IS_DELETE_MARKER_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
     is_delete_marker: bool
+    revision: int
     version_id: str
-    def __init__(self, version_id: _Optional[str] = ..., is_delete_marker: bool = ..., applied_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, version_id: _Optional[str] = ..., is_delete_marker: bool = ..., applied_index: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class DownloadObjectRequest(_message.Message):
     __slots__ = ["as_of", "bucket", "key", "length", "offset", "read", "version_id"]
@@ -255,6 +299,16 @@ class ExternalBody(_message.Message):
     size: int
     def __init__(self, description: _Optional[bytes] = ..., size: _Optional[int] = ..., etag: _Optional[str] = ...) -> None: ...
 
+class Get(_message.Message):
+    __slots__ = ["bucket", "key", "without_body"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    WITHOUT_BODY_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    key: str
+    without_body: bool
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., without_body: bool = ...) -> None: ...
+
 class GetBucketRequest(_message.Message):
     __slots__ = ["bucket", "read"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
@@ -268,6 +322,41 @@ class GetBucketResponse(_message.Message):
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     bucket: Bucket
     def __init__(self, bucket: _Optional[_Union[Bucket, _Mapping]] = ...) -> None: ...
+
+class GetFeaturesRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class GetFeaturesResponse(_message.Message):
+    __slots__ = ["coordination"]
+    COORDINATION_FIELD_NUMBER: _ClassVar[int]
+    coordination: bool
+    def __init__(self, coordination: bool = ...) -> None: ...
+
+class GetLeaseRequest(_message.Message):
+    __slots__ = ["lease", "with_objects"]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    WITH_OBJECTS_FIELD_NUMBER: _ClassVar[int]
+    lease: int
+    with_objects: bool
+    def __init__(self, lease: _Optional[int] = ..., with_objects: bool = ...) -> None: ...
+
+class GetLeaseResponse(_message.Message):
+    __slots__ = ["objects", "remaining_ms", "ttl_ms"]
+    class AttachedObject(_message.Message):
+        __slots__ = ["bucket", "key"]
+        BUCKET_FIELD_NUMBER: _ClassVar[int]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        bucket: str
+        key: str
+        def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
+    OBJECTS_FIELD_NUMBER: _ClassVar[int]
+    REMAINING_MS_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    objects: _containers.RepeatedCompositeFieldContainer[GetLeaseResponse.AttachedObject]
+    remaining_ms: int
+    ttl_ms: int
+    def __init__(self, ttl_ms: _Optional[int] = ..., remaining_ms: _Optional[int] = ..., objects: _Optional[_Iterable[_Union[GetLeaseResponse.AttachedObject, _Mapping]]] = ...) -> None: ...
 
 class GetObjectRequest(_message.Message):
     __slots__ = ["as_of", "bucket", "key", "read", "version_id", "without_body"]
@@ -286,14 +375,51 @@ class GetObjectRequest(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., without_body: bool = ..., as_of: _Optional[_Union[Moment, _Mapping]] = ...) -> None: ...
 
 class GetObjectResponse(_message.Message):
-    __slots__ = ["data", "external", "object"]
+    __slots__ = ["data", "external", "external_parts", "object"]
     DATA_FIELD_NUMBER: _ClassVar[int]
     EXTERNAL_FIELD_NUMBER: _ClassVar[int]
+    EXTERNAL_PARTS_FIELD_NUMBER: _ClassVar[int]
     OBJECT_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     external: bytes
+    external_parts: _containers.RepeatedCompositeFieldContainer[ExternalBody]
     object: Object
-    def __init__(self, object: _Optional[_Union[Object, _Mapping]] = ..., data: _Optional[bytes] = ..., external: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, object: _Optional[_Union[Object, _Mapping]] = ..., data: _Optional[bytes] = ..., external: _Optional[bytes] = ..., external_parts: _Optional[_Iterable[_Union[ExternalBody, _Mapping]]] = ...) -> None: ...
+
+class GrantLeaseRequest(_message.Message):
+    __slots__ = ["ttl_ms"]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    ttl_ms: int
+    def __init__(self, ttl_ms: _Optional[int] = ...) -> None: ...
+
+class GrantLeaseResponse(_message.Message):
+    __slots__ = ["applied_index", "lease", "ttl_ms"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    lease: int
+    ttl_ms: int
+    def __init__(self, lease: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
+
+class KeepAliveRequest(_message.Message):
+    __slots__ = ["leases"]
+    LEASES_FIELD_NUMBER: _ClassVar[int]
+    leases: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, leases: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class KeepAliveResponse(_message.Message):
+    __slots__ = ["results"]
+    class Result(_message.Message):
+        __slots__ = ["lease", "ttl_ms"]
+        LEASE_FIELD_NUMBER: _ClassVar[int]
+        TTL_MS_FIELD_NUMBER: _ClassVar[int]
+        lease: int
+        ttl_ms: int
+        def __init__(self, lease: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[KeepAliveResponse.Result]
+    def __init__(self, results: _Optional[_Iterable[_Union[KeepAliveResponse.Result, _Mapping]]] = ...) -> None: ...
 
 class ListBucketsRequest(_message.Message):
     __slots__ = ["prefix", "start_after"]
@@ -357,12 +483,13 @@ class ListObjectVersionsRequest(_message.Message):
 class ListObjectVersionsResponse(_message.Message):
     __slots__ = ["common_prefixes", "position", "versions"]
     class Entry(_message.Message):
-        __slots__ = ["etag", "is_delete_marker", "is_latest", "key", "modified_ms", "size", "version_id"]
+        __slots__ = ["etag", "is_delete_marker", "is_latest", "key", "modified_ms", "revision", "size", "version_id"]
         ETAG_FIELD_NUMBER: _ClassVar[int]
         IS_DELETE_MARKER_FIELD_NUMBER: _ClassVar[int]
         IS_LATEST_FIELD_NUMBER: _ClassVar[int]
         KEY_FIELD_NUMBER: _ClassVar[int]
         MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
+        REVISION_FIELD_NUMBER: _ClassVar[int]
         SIZE_FIELD_NUMBER: _ClassVar[int]
         VERSION_ID_FIELD_NUMBER: _ClassVar[int]
         etag: str
@@ -370,9 +497,10 @@ class ListObjectVersionsResponse(_message.Message):
         is_latest: bool
         key: str
         modified_ms: int
+        revision: int
         size: int
         version_id: str
-        def __init__(self, key: _Optional[str] = ..., version_id: _Optional[str] = ..., is_latest: bool = ..., is_delete_marker: bool = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ...) -> None: ...
+        def __init__(self, key: _Optional[str] = ..., version_id: _Optional[str] = ..., is_latest: bool = ..., is_delete_marker: bool = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
     COMMON_PREFIXES_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
     VERSIONS_FIELD_NUMBER: _ClassVar[int]
@@ -382,7 +510,7 @@ class ListObjectVersionsResponse(_message.Message):
     def __init__(self, versions: _Optional[_Iterable[_Union[ListObjectVersionsResponse.Entry, _Mapping]]] = ..., common_prefixes: _Optional[_Iterable[str]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
 
 class ListObjectsRequest(_message.Message):
-    __slots__ = ["as_of", "bucket", "delimiter", "limit", "prefix", "read", "start_after"]
+    __slots__ = ["as_of", "bucket", "delimiter", "limit", "prefix", "read", "start_after", "with_bodies"]
     AS_OF_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     DELIMITER_FIELD_NUMBER: _ClassVar[int]
@@ -390,6 +518,7 @@ class ListObjectsRequest(_message.Message):
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     READ_FIELD_NUMBER: _ClassVar[int]
     START_AFTER_FIELD_NUMBER: _ClassVar[int]
+    WITH_BODIES_FIELD_NUMBER: _ClassVar[int]
     as_of: Moment
     bucket: str
     delimiter: str
@@ -397,21 +526,28 @@ class ListObjectsRequest(_message.Message):
     prefix: str
     read: ReadOptions
     start_after: str
-    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., as_of: _Optional[_Union[Moment, _Mapping]] = ...) -> None: ...
+    with_bodies: bool
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., as_of: _Optional[_Union[Moment, _Mapping]] = ..., with_bodies: bool = ...) -> None: ...
 
 class ListObjectsResponse(_message.Message):
     __slots__ = ["common_prefixes", "objects", "position"]
     class Entry(_message.Message):
-        __slots__ = ["etag", "key", "modified_ms", "size"]
+        __slots__ = ["content", "etag", "key", "lease", "modified_ms", "revision", "size"]
+        CONTENT_FIELD_NUMBER: _ClassVar[int]
         ETAG_FIELD_NUMBER: _ClassVar[int]
         KEY_FIELD_NUMBER: _ClassVar[int]
+        LEASE_FIELD_NUMBER: _ClassVar[int]
         MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
+        REVISION_FIELD_NUMBER: _ClassVar[int]
         SIZE_FIELD_NUMBER: _ClassVar[int]
+        content: Content
         etag: str
         key: str
+        lease: int
         modified_ms: int
+        revision: int
         size: int
-        def __init__(self, key: _Optional[str] = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ...) -> None: ...
+        def __init__(self, key: _Optional[str] = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ..., revision: _Optional[int] = ..., lease: _Optional[int] = ..., content: _Optional[_Union[Content, _Mapping]] = ...) -> None: ...
     COMMON_PREFIXES_FIELD_NUMBER: _ClassVar[int]
     OBJECTS_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
@@ -434,6 +570,24 @@ class ListPartsResponse(_message.Message):
     parts: _containers.RepeatedCompositeFieldContainer[Part]
     def __init__(self, parts: _Optional[_Iterable[_Union[Part, _Mapping]]] = ...) -> None: ...
 
+class ListReleasedBodiesRequest(_message.Message):
+    __slots__ = ["after", "bucket", "limit"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    after: int
+    bucket: str
+    limit: int
+    def __init__(self, bucket: _Optional[str] = ..., after: _Optional[int] = ..., limit: _Optional[int] = ...) -> None: ...
+
+class ListReleasedBodiesResponse(_message.Message):
+    __slots__ = ["bodies", "queue_length"]
+    BODIES_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_LENGTH_FIELD_NUMBER: _ClassVar[int]
+    bodies: _containers.RepeatedCompositeFieldContainer[ReleasedBody]
+    queue_length: int
+    def __init__(self, bodies: _Optional[_Iterable[_Union[ReleasedBody, _Mapping]]] = ..., queue_length: _Optional[int] = ...) -> None: ...
+
 class Moment(_message.Message):
     __slots__ = ["index", "time_ms"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -453,14 +607,16 @@ class MultipartUpload(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., upload_id: _Optional[str] = ...) -> None: ...
 
 class Object(_message.Message):
-    __slots__ = ["attributes", "bucket", "etag", "is_external", "key", "modified_ms", "owner", "size", "version_id"]
+    __slots__ = ["attributes", "bucket", "etag", "is_external", "key", "lease", "modified_ms", "owner", "revision", "size", "version_id"]
     ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     ETAG_FIELD_NUMBER: _ClassVar[int]
     IS_EXTERNAL_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
     MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
     OWNER_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     SIZE_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     attributes: Attributes
@@ -468,37 +624,45 @@ class Object(_message.Message):
     etag: str
     is_external: bool
     key: str
+    lease: int
     modified_ms: int
     owner: str
+    revision: int
     size: int
     version_id: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ..., owner: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., is_external: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., etag: _Optional[str] = ..., size: _Optional[int] = ..., modified_ms: _Optional[int] = ..., owner: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., is_external: bool = ..., revision: _Optional[int] = ..., lease: _Optional[int] = ...) -> None: ...
 
 class ObjectToPut(_message.Message):
-    __slots__ = ["attributes", "bucket", "conditions", "key"]
+    __slots__ = ["attributes", "bucket", "conditions", "key", "lease", "modified_ms"]
     ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
     attributes: Attributes
     bucket: str
     conditions: Conditions
     key: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
+    lease: int
+    modified_ms: int
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., lease: _Optional[int] = ..., modified_ms: _Optional[int] = ...) -> None: ...
 
 class Operation(_message.Message):
-    __slots__ = ["check", "delete", "put", "set_attributes", "set_tags"]
+    __slots__ = ["check", "delete", "get", "put", "set_attributes", "set_tags"]
     CHECK_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
+    GET_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
     SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     SET_TAGS_FIELD_NUMBER: _ClassVar[int]
     check: Check
     delete: DeleteObjectRequest
+    get: Get
     put: PutObjectRequest
     set_attributes: SetAttributes
     set_tags: SetObjectTagsRequest
-    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ..., set_attributes: _Optional[_Union[SetAttributes, _Mapping]] = ...) -> None: ...
+    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ..., set_attributes: _Optional[_Union[SetAttributes, _Mapping]] = ..., get: _Optional[_Union[Get, _Mapping]] = ...) -> None: ...
 
 class Part(_message.Message):
     __slots__ = ["etag", "number", "size"]
@@ -533,16 +697,18 @@ class PutObjectRequest(_message.Message):
     def __init__(self, object: _Optional[_Union[ObjectToPut, _Mapping]] = ..., data: _Optional[bytes] = ..., external: _Optional[_Union[ExternalBody, _Mapping]] = ..., consistency: _Optional[_Union[WriteConsistency, str]] = ...) -> None: ...
 
 class PutObjectResponse(_message.Message):
-    __slots__ = ["applied_index", "etag", "modified_ms", "version_id"]
+    __slots__ = ["applied_index", "etag", "modified_ms", "revision", "version_id"]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     ETAG_FIELD_NUMBER: _ClassVar[int]
     MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
     etag: str
     modified_ms: int
+    revision: int
     version_id: str
-    def __init__(self, version_id: _Optional[str] = ..., etag: _Optional[str] = ..., modified_ms: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, version_id: _Optional[str] = ..., etag: _Optional[str] = ..., modified_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class ReadOptions(_message.Message):
     __slots__ = ["consistency", "max_staleness_ms", "min_index"]
@@ -559,6 +725,20 @@ class ReadOptions(_message.Message):
     min_index: int
     def __init__(self, consistency: _Optional[_Union[ReadOptions.Consistency, str]] = ..., max_staleness_ms: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
+class ReleasedBody(_message.Message):
+    __slots__ = ["description", "id", "key", "released_ms", "size"]
+    DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    RELEASED_MS_FIELD_NUMBER: _ClassVar[int]
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    description: bytes
+    id: int
+    key: str
+    released_ms: int
+    size: int
+    def __init__(self, id: _Optional[int] = ..., key: _Optional[str] = ..., description: _Optional[bytes] = ..., size: _Optional[int] = ..., released_ms: _Optional[int] = ...) -> None: ...
+
 class RenameObjectRequest(_message.Message):
     __slots__ = ["bucket", "conditions", "key", "new_key", "new_key_conditions"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
@@ -574,16 +754,18 @@ class RenameObjectRequest(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., new_key: _Optional[str] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., new_key_conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
 
 class RenameObjectResponse(_message.Message):
-    __slots__ = ["applied_index", "etag", "modified_ms", "version_id"]
+    __slots__ = ["applied_index", "etag", "modified_ms", "revision", "version_id"]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     ETAG_FIELD_NUMBER: _ClassVar[int]
     MODIFIED_MS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
     etag: str
     modified_ms: int
+    revision: int
     version_id: str
-    def __init__(self, version_id: _Optional[str] = ..., etag: _Optional[str] = ..., modified_ms: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, version_id: _Optional[str] = ..., etag: _Optional[str] = ..., modified_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class RenamePrefixRequest(_message.Message):
     __slots__ = ["bucket", "if_absent", "new_prefix", "prefix"]
@@ -605,17 +787,33 @@ class RenamePrefixResponse(_message.Message):
     count: int
     def __init__(self, count: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
+class RevokeLeaseRequest(_message.Message):
+    __slots__ = ["lease"]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
+    lease: int
+    def __init__(self, lease: _Optional[int] = ...) -> None: ...
+
+class RevokeLeaseResponse(_message.Message):
+    __slots__ = ["applied_index", "count"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    count: int
+    def __init__(self, count: _Optional[int] = ..., applied_index: _Optional[int] = ...) -> None: ...
+
 class SetAttributes(_message.Message):
-    __slots__ = ["attributes", "bucket", "etag", "key"]
+    __slots__ = ["attributes", "bucket", "conditions", "etag", "key"]
     ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     ETAG_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     attributes: Attributes
     bucket: str
+    conditions: Conditions
     etag: str
     key: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., etag: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., etag: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
 
 class SetBucketVersioningRequest(_message.Message):
     __slots__ = ["bucket", "versioning"]
@@ -632,22 +830,26 @@ class SetBucketVersioningResponse(_message.Message):
     def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
 
 class SetObjectTagsRequest(_message.Message):
-    __slots__ = ["bucket", "key", "tags", "version_id"]
+    __slots__ = ["bucket", "conditions", "key", "tags", "version_id"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     TAGS_FIELD_NUMBER: _ClassVar[int]
     VERSION_ID_FIELD_NUMBER: _ClassVar[int]
     bucket: str
+    conditions: Conditions
     key: str
     tags: _containers.RepeatedCompositeFieldContainer[Tag]
     version_id: str
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., version_id: _Optional[str] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ...) -> None: ...
 
 class SetObjectTagsResponse(_message.Message):
-    __slots__ = ["applied_index"]
+    __slots__ = ["applied_index", "revision"]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
-    def __init__(self, applied_index: _Optional[int] = ...) -> None: ...
+    revision: int
+    def __init__(self, applied_index: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class Tag(_message.Message):
     __slots__ = ["key", "value"]
@@ -668,12 +870,14 @@ class UploadObjectRequest(_message.Message):
 class UploadPartRequest(_message.Message):
     __slots__ = ["data", "target"]
     class Target(_message.Message):
-        __slots__ = ["number", "upload"]
+        __slots__ = ["external", "number", "upload"]
+        EXTERNAL_FIELD_NUMBER: _ClassVar[int]
         NUMBER_FIELD_NUMBER: _ClassVar[int]
         UPLOAD_FIELD_NUMBER: _ClassVar[int]
+        external: ExternalBody
         number: int
         upload: MultipartUpload
-        def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., number: _Optional[int] = ...) -> None: ...
+        def __init__(self, upload: _Optional[_Union[MultipartUpload, _Mapping]] = ..., number: _Optional[int] = ..., external: _Optional[_Union[ExternalBody, _Mapping]] = ...) -> None: ...
     DATA_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
     data: bytes
@@ -689,20 +893,22 @@ class UploadPartResponse(_message.Message):
     def __init__(self, part: _Optional[_Union[Part, _Mapping]] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["after", "buckets", "from_oldest", "kinds", "prefixes", "progress_interval_ms"]
+    __slots__ = ["after", "buckets", "from_oldest", "kinds", "prefixes", "progress_interval_ms", "with_bodies"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
     FROM_OLDEST_FIELD_NUMBER: _ClassVar[int]
     KINDS_FIELD_NUMBER: _ClassVar[int]
     PREFIXES_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    WITH_BODIES_FIELD_NUMBER: _ClassVar[int]
     after: Position
     buckets: _containers.RepeatedScalarFieldContainer[str]
     from_oldest: bool
     kinds: _containers.RepeatedScalarFieldContainer[Change.Kind]
     prefixes: _containers.RepeatedScalarFieldContainer[str]
     progress_interval_ms: int
-    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ...) -> None: ...
+    with_bodies: bool
+    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ..., with_bodies: bool = ...) -> None: ...
 
 class WatchResponse(_message.Message):
     __slots__ = ["changes", "position"]

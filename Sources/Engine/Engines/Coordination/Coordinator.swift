@@ -1,0 +1,88 @@
+package import Logging
+package import MetadataState
+
+/// The background work for leases, external bodies and request ids, and the reads that go with them. Every node runs one.
+package final class Coordinator: Sendable {
+    package let engine: any CoordinatedEngine
+    package let leases: LeaseService
+    private let logger: Logger
+    private let isInCharge: @Sendable () -> Bool
+
+    package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
+        (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
+        leases = LeaseService(engine, logger: logger, isInCharge: isInCharge)
+    }
+
+    /// See `MetadataReader.releasedBodies`. The read is linearizable, because a body that is used again leaves the queue.
+    package func releasedBodies(
+        of bucket: BucketReference, after id: UInt64, countMax: Int
+    ) async throws(EngineError) -> (bodies: [ReleasedBody], queueLength: UInt64) {
+        let read = try await engine.awaitRead(.linearizable)
+        guard engine.canStore(.coordination) else { throw .olderMembers }
+        return try await engine.scan(read) { reader throws(MetadataReadError) in
+            try reader.metadata.releasedBodies(
+                of: bucket.name, account: try reader.bucket(bucket).owner.canonicalID, after: id, countMax: countMax)
+        }
+    }
+
+    /// The replies to a request that has been made, or nil.
+    package func replies(to token: IdempotencyToken) async throws(EngineError) -> [MetadataReply]? {
+        let record = try await engine.read(.linearizable) { reader throws(MetadataReadError) in
+            try reader.metadata.request(token)
+        }
+        guard let record else { return nil }
+        guard record.parameters == token.parameters else { throw EngineError(.idempotencyMismatch) }
+        return record.replies.isEmpty ? nil : record.replies
+    }
+
+    /// Returns when cancelled.
+    package func run() async {
+        async let keeping: Void = leases.run()
+        async let counting: Void = repeatedly(every: .seconds(1), countExternalBodies)
+        await repeatedly(every: .milliseconds(RequestRecord.retentionMilliseconds / 2), forgetRequests)
+        _ = await (keeping, counting)
+    }
+
+    private var isActive: Bool { !Task.isCancelled && isInCharge() && engine.canStore(.coordination) }
+
+    private func repeatedly(every pause: Duration, _ work: () async throws(EngineError) -> Void) async {
+        var hasFailed = false
+        while !Task.isCancelled {
+            do throws(EngineError) {
+                try await work()
+                hasFailed = false
+            } catch {
+                if isActive, !exchange(&hasFailed, with: true) {
+                    logger.warning(
+                        "Background work on the metadata was interrupted; will retry", metadata: ["error": "\(error)"])
+                }
+            }
+            try? await Task.sleep(for: pause)
+        }
+    }
+
+    private func countExternalBodies() async throws(EngineError) {
+        while isActive {
+            let start = ContinuousClock.now
+            let state = try await engine.read(.eventual) { reader throws(MetadataReadError) in
+                try reader.metadata.coordination()
+            }
+            guard state?.censusKey.isEmpty == false else { return }
+            try await engine.write(CountExternalBodies())
+            try? await Task.sleep(for: min(start.duration(to: .now) * 2, .seconds(1)))
+        }
+    }
+
+    private func forgetRequests() async throws(EngineError) {
+        var next: [UInt8]? = KeySchema.requestPrefix
+        while let key = next, isActive {
+            let (start, passed) = (ContinuousClock.now, engine.time.earliest)
+            let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                try reader.metadata.expiredRequests(from: key, at: passed)
+            }
+            if !found.requests.isEmpty { try await engine.write(ForgetRequests(requests: found.requests)) }
+            next = found.next
+            try? await Task.sleep(for: min(start.duration(to: .now), .seconds(1)))
+        }
+    }
+}

@@ -1,0 +1,9 @@
+package import MetadataState
+
+/// Carries questions about leases from any node of a cluster to its leader, outside the log.
+package protocol LeaderLink: Sendable {
+    /// Asks once. - Returns: nil if no answer came, for example because the leader has changed. Asking again does no harm.
+    func ask(_ question: LeaseQuestion) async -> LeaseAnswer?
+    /// Sets who answers the other nodes' questions here.
+    func answerQuestions(with answer: (@Sendable (LeaseQuestion) async -> LeaseAnswer?)?)
+}

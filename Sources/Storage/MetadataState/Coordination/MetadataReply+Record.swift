@@ -1,0 +1,81 @@
+/// A reply in a `RequestRecord`.
+extension MetadataReply: FieldRecord {
+    private enum Code: UInt8 {
+        case done, put, deleted, uploadCreated, number, read
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        switch self {
+        case .done: bytes.append(Code.done.rawValue)
+        case .put(let put):
+            bytes.append(Code.put.rawValue)
+            put.versionID.append(to: &bytes)
+            bytes.appendLittleEndian(put.etag.high)
+            bytes.appendLittleEndian(put.etag.low)
+            bytes.appendLittleEndian(put.etag.partCount)
+            bytes.appendLittleEndian(put.size)
+            bytes.appendLittleEndian(put.lastModifiedMilliseconds)
+            bytes.appendField(put.checksum)
+            bytes.append(put.bucketVersioning.rawValue)
+            bytes.appendLittleEndian(put.revision)
+        case .deleted(let deleted):
+            bytes.append(Code.deleted.rawValue)
+            bytes.appendField(deleted.versionID)
+            bytes.appendField(deleted.isDeleteMarker)
+            bytes.appendLittleEndian(deleted.revision)
+        case .uploadCreated(let upload):
+            bytes.append(Code.uploadCreated.rawValue)
+            upload.position.append(to: &bytes)
+        case .number(let number):
+            bytes.append(Code.number.rawValue)
+            bytes.appendLittleEndian(number)
+        case .read(let result):
+            bytes.append(Code.read.rawValue)
+            bytes.appendField(result)
+        }
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        switch try reader.readCode(bytes) as Code {
+        case .done: self = .done
+        case .put:
+            self = try .put(
+                PutObjectResult(
+                    versionID: ObjectVersionID(&reader, bytes),
+                    etag: EntityTag(
+                        high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), partCount: reader.readUInt16(bytes)),
+                    size: reader.readUInt64(bytes), lastModifiedMilliseconds: reader.readUInt64(bytes),
+                    checksum: reader.readOptional(bytes), bucketVersioning: reader.readCode(bytes),
+                    revision: reader.readUInt64(bytes)))
+        case .deleted:
+            self = try .deleted(
+                DeleteObjectResult(
+                    versionID: reader.readOptional(bytes), isDeleteMarker: reader.readFlag(bytes),
+                    revision: reader.readUInt64(bytes)))
+        case .uploadCreated: self = .uploadCreated(UploadID(position: try CommitPosition(&reader, bytes)))
+        case .number: self = .number(try reader.readUInt64(bytes))
+        case .read: self = .read(try reader.readOptional(bytes))
+        }
+    }
+}
+
+extension CommitPosition: FieldRecord {
+    package func append(to bytes: inout [UInt8]) {
+        bytes.appendLittleEndian(index)
+        bytes.appendLittleEndian(offset)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        try self.init(index: reader.readUInt64(bytes), offset: reader.readUInt32(bytes))
+    }
+}
+
+extension ObjectVersionID: FieldRecord {
+    package func append(to bytes: inout [UInt8]) {
+        if case .version(let position) = self { bytes.appendField(position) } else { bytes.append(0) }
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        self = try reader.readOptional(bytes).map(Self.version) ?? .null
+    }
+}

@@ -1,0 +1,103 @@
+/// One attempt at a client's write that must take effect only once. A class, so that other writes pay for only one word.
+package final class RequestAttempt: FieldRecord {
+    package let token: IdempotencyToken
+    /// 0 for the first attempt.
+    package let number: UInt64
+
+    package init(_ token: IdempotencyToken, number: UInt64) { (self.token, self.number) = (token, number) }
+
+    package func append(to bytes: inout [UInt8]) {
+        for field in [token.high, token.low, token.parameters, number] { bytes.appendLittleEndian(field) }
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        token = try IdempotencyToken(
+            high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), parameters: reader.readUInt64(bytes))
+        number = try reader.readUInt64(bytes)
+    }
+
+    package static func == (left: RequestAttempt, right: RequestAttempt) -> Bool {
+        left.token == right.token && left.number == right.number
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(token) }
+}
+
+/// The value of "request/" + token.
+package struct RequestRecord: FieldRecord {
+    /// A client must begin its retries within this time.
+    package static let retentionMilliseconds: UInt64 = 300_000
+    /// After a retry, an earlier attempt may still sit in a frozen node.
+    package static let retriedRetentionMilliseconds: UInt64 = 7 * 86_400_000
+
+    package var expiresMilliseconds: UInt64
+    package var parameters: UInt64
+    /// Earlier attempts are refused.
+    package var attempt: UInt64
+    /// To all changes but the checks. Empty: the write has not been made.
+    package var replies: [MetadataReply]
+
+    package init(expiresMilliseconds: UInt64, parameters: UInt64, attempt: UInt64 = 0, replies: [MetadataReply] = []) {
+        self.expiresMilliseconds = expiresMilliseconds
+        self.parameters = parameters
+        self.attempt = attempt
+        self.replies = replies
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.appendLittleEndian(expiresMilliseconds)
+        bytes.appendLittleEndian(parameters)
+        bytes.appendLittleEndian(attempt)
+        bytes.appendList(replies)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        expiresMilliseconds = try reader.readUInt64(bytes)
+        parameters = try reader.readUInt64(bytes)
+        attempt = try reader.readUInt64(bytes)
+        replies = try reader.readList(bytes)
+    }
+}
+
+/// What a `ReadObject` found, as it is stored. `SmallObject` decodes it.
+package struct ReadResult: FieldRecord {
+    /// Of all reads of one transaction. Results are part of the replicated state until they are delivered.
+    package static let byteCountMax = 1 << 20
+
+    package var versioning: BucketVersioning
+    package var versionKey: [UInt8]
+    package var record: [UInt8]
+    package var hasBody: Bool
+    package var manifest: [UInt8]
+    package var body: [UInt8]
+
+    package init(
+        versioning: BucketVersioning, versionKey: [UInt8], record: [UInt8], hasBody: Bool = false, manifest: [UInt8] = [],
+        body: [UInt8] = []
+    ) {
+        self.versioning = versioning
+        self.versionKey = versionKey
+        self.record = record
+        self.hasBody = hasBody
+        self.manifest = manifest
+        self.body = body
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(versioning.rawValue)
+        bytes.appendField(versionKey)
+        bytes.appendField(record)
+        bytes.appendField(hasBody)
+        bytes.appendField(manifest)
+        bytes.appendField(body)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        versioning = try reader.readCode(bytes)
+        versionKey = try reader.readField(bytes)
+        record = try reader.readField(bytes)
+        hasBody = try reader.readFlag(bytes)
+        manifest = try reader.readField(bytes)
+        body = try reader.readField(bytes)
+    }
+}

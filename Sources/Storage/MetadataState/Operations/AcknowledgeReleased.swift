@@ -1,0 +1,32 @@
+/// Removes released bodies from a bucket's queue. Unknown ids are ignored. The reply is the number removed.
+package struct AcknowledgeReleased: Hashable, Sendable {
+    package var bucket: BucketReference
+    /// At most `MetadataOperation.batchCountMax`.
+    package var ids: [UInt64]
+
+    package init(bucket: BucketReference, ids: [UInt64]) {
+        self.bucket = bucket
+        self.ids = ids
+    }
+}
+
+extension AcknowledgeReleased: LoggedRequest {
+    package typealias Reply = UInt64
+
+    package var change: MetadataChange { .acknowledgeReleased(self) }
+    var targetBucket: BucketReference? { bucket }
+    var objectKeys: [ObjectKey] { [] }
+    var traits: OperationTraits {
+        OperationTraits(.acknowledgeReleased, needs: .coordination, body: nil, extraByteCount: 8 * ids.count, onlyRemoves: true)
+    }
+
+    func encode(to encoder: inout OperationEncoder) {
+        encoder.write(bucket)
+        encoder.write(list: ids)
+    }
+
+    init(from decoder: inout OperationDecoder) throws(DecodingError) {
+        bucket = try decoder.readBucket()
+        ids = try decoder.readList()
+    }
+}

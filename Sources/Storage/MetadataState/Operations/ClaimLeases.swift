@@ -1,0 +1,19 @@
+/// Makes the proposer the keeper of all leases. The reply is its epoch (`LeaseClock`).
+package struct ClaimLeases: Hashable, Sendable {
+    package init() {}
+}
+
+extension ClaimLeases: LoggedRequest {
+    package typealias Reply = UInt64
+
+    package var change: MetadataChange { .claimLeases(self) }
+    var targetBucket: BucketReference? { nil }
+    var objectKeys: [ObjectKey] { [] }
+    var traits: OperationTraits {
+        OperationTraits(.claimLeases, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: true)
+    }
+
+    func encode(to encoder: inout OperationEncoder) {}
+
+    init(from decoder: inout OperationDecoder) throws(DecodingError) {}
+}

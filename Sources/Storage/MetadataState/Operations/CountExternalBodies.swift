@@ -1,0 +1,17 @@
+/// One step of the census, which counts the references to external bodies that earlier releases have stored.
+package struct CountExternalBodies: Hashable, Sendable {
+    package init() {}
+}
+
+extension CountExternalBodies: LoggedRequest {
+    package typealias Reply = Void
+
+    package var change: MetadataChange { .countExternalBodies(self) }
+    var targetBucket: BucketReference? { nil }
+    var objectKeys: [ObjectKey] { [] }
+    var traits: OperationTraits { OperationTraits(.countExternalBodies, needs: .coordination, body: nil, extraByteCount: 0) }
+
+    func encode(to encoder: inout OperationEncoder) {}
+
+    init(from decoder: inout OperationDecoder) throws(DecodingError) {}
+}

@@ -1,0 +1,59 @@
+import Crypto
+
+/// The keys in `system` of docs/formats/coordination.md.
+extension KeySchema {
+    package static let coordination = Array("coordination".utf8)
+    package static let leaseClock = Array("lease-clock".utf8)
+    package static let leasePrefix = Array("lease/".utf8)
+    package static let leaseCountPrefix = Array("leases/".utf8)
+    package static let leasedPrefix = Array("leased/".utf8)
+    package static let externalPrefix = Array("external/".utf8)
+    package static let releaseQueuePrefix = Array("releases/".utf8)
+    package static let releasedPrefix = Array("released/".utf8)
+    package static let requestPrefix = Array("request/".utf8)
+
+    package static func lease(_ id: UInt64) -> [UInt8] { numbered(leasePrefix, id) }
+    package static func leaseCount(of account: String) -> [UInt8] { leaseCountPrefix + account.utf8 }
+
+    /// What the keys of a lease's objects begin with.
+    package static func leased(_ id: UInt64) -> [UInt8] { numbered(leasedPrefix, id) }
+    package static func leased(_ id: UInt64, _ bucket: BucketID, _ key: [UInt8]) -> [UInt8] {
+        numbered(leased(id), bucket.value) + key
+    }
+
+    package static func external(_ description: [UInt8], of account: String) -> [UInt8] {
+        externalPrefix + hash(account, description)
+    }
+
+    package static func releaseQueue(of bucket: String, _ account: String) -> [UInt8] {
+        releaseQueuePrefix + hash(account, Array(bucket.utf8))
+    }
+
+    package static func released(_ id: UInt64, in queue: [UInt8]) -> [UInt8] {
+        numbered(releasedPrefix + queue.dropFirst(releaseQueuePrefix.count), id)
+    }
+
+    static func releaseQueue(holding released: [UInt8]) -> [UInt8] {
+        releaseQueuePrefix + released.dropFirst(releasedPrefix.count).dropLast(8)
+    }
+
+    package static func request(_ token: IdempotencyToken) -> [UInt8] {
+        numbered(numbered(requestPrefix, token.high), token.low)
+    }
+
+    /// The number in the last eight bytes.
+    static func number(ending key: some Collection<UInt8>) -> UInt64 { key.reduce(0) { $0 << 8 | UInt64($1) } }
+
+    private static func numbered(_ prefix: [UInt8], _ number: UInt64) -> [UInt8] {
+        [UInt8](byteCountMax: prefix.count + 8) { key in
+            key.append(copying: prefix.span)
+            key.appendBigEndian(number)
+        }
+    }
+
+    private static func hash(_ account: String, _ name: [UInt8]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendField(account)
+        return Array(SHA256.hash(data: bytes + name).prefix(16))
+    }
+}

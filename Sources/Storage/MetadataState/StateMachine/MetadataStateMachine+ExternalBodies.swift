@@ -1,0 +1,149 @@
+import KeyValueStore
+
+/// Counts the versions and parts of an account that have each description. When the last one goes, the description enters the
+/// queue of that bucket. If it is used again before it is acknowledged, it leaves the queue.
+extension MetadataStateMachine {
+    /// One step of the census takes a few milliseconds.
+    private static let censusStep = (versionCount: 1000, byteCount: 1 << 20)
+
+    /// The descriptions of an external version, with the sizes of the bodies.
+    private func bodies(
+        of key: [UInt8], _ flags: VersionFlags, size: UInt64, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> [(description: [UInt8], size: UInt64)] {
+        guard let bytes = try writer.readInline(key) else { throw .damaged("VersionRecord", "its bytes are missing") }
+        guard flags.contains(.hasManifest) else { return [(bytes, size)] }
+        guard let parts = try writer.read(key, in: KeySchema.manifests, ManifestRecord.decode)?.record.parts,
+            let descriptions = try? unsafe ExternalParts.descriptions(in: bytes.span.bytes), descriptions.count == parts.count
+        else { throw .damaged("ManifestRecord", "it does not match the descriptions of the parts") }
+        return zip(descriptions, parts).map { ($0, $1.record.size) }
+    }
+
+    /// After an external version and its content were written.
+    func referToBodies(
+        of key: [UInt8], _ flags: VersionFlags, account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        guard coordination?.hasCounted(key) == true else { return }
+        for body in try bodies(of: key, flags, size: 0, writer) { try refer(to: body.description, account: account, &writer) }
+    }
+
+    /// Before the content of a version is removed or overwritten.
+    mutating func releaseBodies(
+        of version: StoredVersion, _ state: KeyState, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        guard version.head.flags.contains(.isExternal), let isCounted = coordination?.hasCounted(version.key) else { return }
+        for body in try bodies(of: version.key, version.head.flags, size: version.head.size, writer) {
+            try release(body, of: state.objectKey, in: state.bucket, isCounted: isCounted, context, &writer)
+        }
+    }
+
+    func refer(to description: [UInt8], account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop)
+    {
+        var releasedKey: [UInt8] = []
+        try writer.update(KeySchema.external(description, of: account)) { (reference: inout ExternalReference?) in
+            releasedKey = reference?.releasedKey ?? []
+            reference = ExternalReference(count: (reference?.count ?? 0) + 1)
+        }
+        if releasedKey.isEmpty { return }
+        try writer.update(releasedKey) { $0 = ReleasedBody?.none }
+        try shorten(KeySchema.releaseQueue(holding: releasedKey), by: 1, &writer)
+    }
+
+    mutating func release(
+        _ body: (description: [UInt8], size: UInt64), of key: [UInt8], in bucket: BucketView, isCounted: Bool = true,
+        _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        let referenceKey = KeySchema.external(body.description, of: bucket.owner)
+        var reference: ExternalReference = try writer.record(referenceKey) ?? ExternalReference()
+        if isCounted {
+            guard reference.count > 0 else { throw .damaged("ExternalReference", "an external body has none") }
+            reference.count -= 1
+        }
+        if reference.count == 0, reference.releasedKey.isEmpty {
+            let (id, queueKey) = (nextRevision(context), KeySchema.releaseQueue(of: bucket.name, bucket.owner))
+            let entry = ReleasedBody(
+                id: id, milliseconds: context.timestamp, key: key, size: body.size, description: body.description)
+            reference.releasedKey = KeySchema.released(id, in: queueKey)
+            writer.put(entry.encode(), for: reference.releasedKey, in: KeySchema.system, replacing: nil)
+            try writer.update(queueKey) { (queue: inout ReleaseQueue?) in
+                queue = ReleaseQueue(
+                    account: bucket.owner, bucket: bucket.name, count: (queue?.count ?? 0) + 1, firstID: queue?.firstID ?? id)
+            }
+        }
+        try writer.update(referenceKey) { $0 = reference }
+    }
+
+    mutating func acknowledgeReleased(
+        _ request: AcknowledgeReleased, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> MetadataReply {
+        let bucket = try bucket(request.bucket, writer)
+        guard request.ids.count <= MetadataOperation.batchCountMax else {
+            throw .refused(.invalidArgument, "at most 1,000 released bodies can be acknowledged at once")
+        }
+        let queueKey = KeySchema.releaseQueue(of: bucket.name, bucket.owner)
+        var count: UInt64 = 0
+        for id in request.ids {
+            let key = KeySchema.released(id, in: queueKey)
+            guard let entry = try writer.read(key, in: KeySchema.system, ReleasedBody.decode) else { continue }
+            writer.delete(key, in: KeySchema.system, removing: entry.contribution)
+            try writer.update(KeySchema.external(entry.record.description, of: bucket.owner)) { $0 = ExternalReference?.none }
+            count += 1
+        }
+        try shorten(queueKey, by: count, &writer)
+        guard var queue: ReleaseQueue = try writer.record(queueKey) else { return .number(count) }
+        let (start, end) = (KeySchema.released(queue.firstID, in: queueKey), KeySchema.released(.max, in: queueKey))
+        try writer.scan(KeySchema.system, from: start, to: end, { _ in }) { (key, _) throws(ApplyStop) in
+            queue.firstID = KeySchema.number(ending: key)
+            return false
+        }
+        try writer.update(queueKey) { $0 = queue }
+        return .number(count)
+    }
+
+    private func shorten(_ queueKey: [UInt8], by count: UInt64, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop)
+    {
+        try writer.update(queueKey) { (queue: inout ReleaseQueue?) in
+            queue?.count &-= count
+            if queue?.count == 0 { queue = nil }
+        }
+    }
+
+    /// Earlier releases kept no counts, although a rename or a rewind could make versions share a description.
+    mutating func countExternalBodies(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop)
+        -> MetadataReply
+    {
+        guard let start = coordination?.censusKey, !start.isEmpty else { return .done }
+        var found: [(key: [UInt8], description: [UInt8])] = []
+        var (next, versionCount, byteCount): ([UInt8], Int, Int) = ([], 0, 0)
+        try writer.scan(KeySchema.objects, from: start, to: [0xFF], VersionRecordHead.decode) {
+            (key, stored) throws(ApplyStop) in
+            guard versionCount < Self.censusStep.versionCount, byteCount < Self.censusStep.byteCount else {
+                next = key
+                return false
+            }
+            versionCount += 1
+            guard stored.record.flags.contains(.isExternal) else { return true }
+            for body in try bodies(of: key, stored.record.flags, size: 0, writer) {
+                found.append((key, body.description))
+                byteCount += body.description.count
+            }
+            return true
+        }
+        coordination?.censusKey = next
+        if found.isEmpty { return .done }
+        var owners: [BucketID?: String] = [:]
+        try writer.scan(KeySchema.buckets, from: [], to: [0xFF], BucketRecord.decode) { (_, stored) throws(ApplyStop) in
+            owners[stored.record.id] = stored.record.owner.canonicalID
+            return true
+        }
+        for (key, description) in found {
+            guard let account = unsafe owners[KeySchema.bucketID(in: key.span.bytes)] else {
+                throw .damaged("BucketRecord", "an object belongs to no bucket")
+            }
+            try refer(to: description, account: account, &writer)
+        }
+        return .done
+    }
+}

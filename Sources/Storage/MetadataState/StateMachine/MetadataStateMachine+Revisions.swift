@@ -1,0 +1,69 @@
+package import KeyValueStore
+
+extension MetadataStateMachine {
+    /// 0 below `ClusterVersion.coordination`. Take one only after the change can no longer be refused.
+    mutating func nextRevision(_ context: borrowing ChangeContext) -> UInt64 {
+        coordination?.nextRevision(at: context.timestamp) ?? 0
+    }
+
+    /// An older version has become the current one again. It gets a new revision, so that a key's revision never goes back. Its
+    /// lease stopped counting when it was replaced.
+    func uncover(_ version: StoredVersion, revision: UInt64, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop)
+    {
+        guard var record = try writer.read(version.key, in: KeySchema.objects, VersionRecord.decode)?.record else {
+            throw .damaged("VersionRecord", "it cannot be read again")
+        }
+        (record.revision, record.lease) = (revision, 0)
+        writer.put(record.encode(), for: version.key, in: KeySchema.objects, replacing: version.contribution)
+    }
+
+    mutating func readObject(_ request: ReadObject, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop)
+        -> MetadataReply
+    {
+        let bucket = try bucket(request.bucket, writer)
+        guard let object = try keyState(bucket, request.key, writer).object else { return .read(nil) }
+        func bytes(in family: ColumnFamily) throws(ApplyStop) -> [UInt8] {
+            guard let stored = try writer.read(object.key, in: family, { $0.copy(0..<$0.byteCount) }) else {
+                throw .damaged("VersionRecord", "a part of it is missing")
+            }
+            return stored.record
+        }
+        let flags = object.head.flags
+        var result = ReadResult(versioning: bucket.versioning, versionKey: object.key, record: try bytes(in: KeySchema.objects))
+        if request.withBody, flags.keepsBody(size: object.head.size) {
+            result.hasBody = true
+            if flags.contains(.hasInline) { result.body = try bytes(in: KeySchema.inline) }
+            if flags.contains(.hasManifest) { result.manifest = try bytes(in: KeySchema.manifests) }
+        }
+        readByteCount += result.versionKey.count + result.record.count + result.manifest.count + result.body.count
+        guard readByteCount <= ReadResult.byteCountMax else {
+            throw .refused(.limitExceeded, "a transaction can read at most 1 MiB")
+        }
+        return .read(result)
+    }
+
+    // MARK: Restoring
+
+    /// For the state of a snapshot that replaces a live one: revisions go on from there, and the leases need a new keeper.
+    package mutating func continueCoordination(
+        of old: MetadataStateMachine, in transaction: some KeyValueTransaction
+    ) throws(MetadataStoreFailure) {
+        coordinates = old.coordinates
+        guard let last = old.coordination?.lastRevision else { return }
+        var state = coordination ?? CoordinationState()
+        state.lastRevision = max(state.lastRevision, last)
+        coordination = state
+        var writer = DigestingTransaction(transaction, digest: digest)
+        do throws(ApplyStop) {
+            try writer.update(KeySchema.leaseClock) { (clock: inout LeaseClock?) in clock?.epoch = 0 }
+        } catch { throw Self.failure(error) }
+        digest = writer.digest
+    }
+
+    /// For a state that is restored into an empty directory. If its revisions are ahead of the clock, the clock cannot keep new ones
+    /// apart from those that the lost cluster gave out after the backup, so this leaves a gap.
+    package mutating func skipRevisions(ifAheadOf milliseconds: UInt64) {
+        if let last = coordination?.lastRevision, last / 1000 > milliseconds { coordination?.lastRevision += 1 << 40 }
+    }
+}
