@@ -36,6 +36,14 @@ struct ClusterTests {
             }
             #expect(try await engines[2].getObject("before", in: "photos").body == .bytes([1]))
 
+            // A contender waits through the restore and the changes of leader below.
+            let lease = try await engines[1].grantLease(timeToLive: .seconds(600))
+            let holder = try await Lock("job", in: "photos", on: engines[0]).acquire(lease: lease)
+            let lock = Lock("job", in: "photos", on: engines[1])
+            async let waiter = lock.acquire(lease: lease)
+            try await engines[0].waitForObjects(2, in: "photos", prefix: "job/")
+            #expect(try await engines[2].keepAlive(lease) == .seconds(600))
+
             // All nodes go back to the state of the file.
             let snapshot = try await engines[1].createSnapshot(at: "\(directory)/cluster.snap")
             try await engines[1].putObject("mistake", in: "photos", .bytes([2]))
@@ -60,9 +68,22 @@ struct ClusterTests {
             var changes = engines[0].watch(after: restored, prefix: "a").makeAsyncIterator()
             #expect(try await changes.next()?.key == "after")
 
+            try await holder.release()
+            let successor = try await waiter
+            #expect(successor.token > holder.token)
+
             try await engines[0].removeNode(3, isForced: true)
             #expect(await engines[0].replicationStatus().nodes.map(\.id) == [1, 2])
             #expect(await code { try await engines[0].removeNode(3) } == .noSuchNode)
+
+            // Without a quorum, nobody can tell a holder that its lease has ended.
+            let outcome = await code {
+                try await engines[0].withLease(timeToLive: .seconds(1)) { [other = engines[1]] _ in
+                    await other.close()
+                    await waitForCancellation()
+                }
+            }
+            #expect(outcome == .leaseLost)
         } catch {
             for engine in engines { await engine.close() }
             throw error

@@ -72,9 +72,33 @@ struct ControlsTests {
             #expect(await code { try await engine.getObjectReader("old", in: "data").read(at: 0) } == .encrypted)
             #expect(await code { try await engine.getObject("old", in: "data") } == .encrypted)
             #expect(await code { try await engine.putObject("new", in: "data", .bytes([1])) } == .encrypted)
+            let listed = try #require(try await engine.listObjects(in: "data", withBodies: true).objects.first?.content)
+            #expect(listed.body == nil)
             var transaction = Transaction()
             transaction.put("new", in: "data", .bytes([1]))
             #expect(await code { try await engine.commit(transaction) } == .encrypted)
+        }
+    }
+
+    @Test("It reads an object that was assembled from external parts")
+    func externalParts() async throws {
+        try await use { server in
+            let (key, etag) = (put().key, put().etag)
+            let id = try await server.write(
+                CreateMultipartUpload(bucket: bucket, key: key, attributes: StoredAttributes(), owner: owner))
+            let upload = MultipartUploadReference(bucket: bucket, key: key, uploadID: id)
+            let parts = [1, 3].map { CompletedPart(number: $0, etag: .tag(etag), checksum: nil) }
+            for part in parts {
+                let body = VersionBody.external(description: ByteBuffer(bytes: [UInt8(part.number)]), length: 6 << 20)
+                try await server.write(PutPart(upload: upload, number: part.number, body: body, etag: etag, checksum: nil))
+            }
+            _ = try await server.write(CompleteMultipartUpload(upload: upload, parts: parts))
+        } _: { engine in
+            let reader = try await engine.getObjectReader("old", in: "data")
+            #expect(reader.externalParts.map(\.description) == [[1], [3]] && reader.externalDescription == nil)
+            let listed = try await engine.listObjects(in: "data", withBodies: true).objects.first?.content
+            #expect(listed?.externalParts == reader.externalParts && listed?.body == nil)
+            #expect(await code { try await engine.getObject("old", in: "data") } == .invalidArgument)
         }
     }
 

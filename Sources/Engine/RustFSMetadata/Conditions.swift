@@ -12,6 +12,8 @@ public enum ReadConsistency: Sendable, Hashable {
 
 /// A condition that an object must meet for a write to succeed. It is checked atomically with the write, so two writes that
 /// exclude each other never both succeed.
+///
+/// An ETag covers only the content. To detect every change, pass the object's ``Object/revision`` as `ifRevision`.
 public enum WriteCondition: Sendable, Hashable {
     /// The object must not exist. Otherwise the write throws ``MetadataError/Code/preconditionFailed``.
     case absent
@@ -35,12 +37,14 @@ extension ReadOptions {
 }
 
 extension WriteConditions {
-    init(_ condition: WriteCondition?) {
+    /// Programs switch over `WriteCondition`, so a revision cannot be one of its cases.
+    init(_ condition: WriteCondition?, revision: UInt64?) {
         switch condition {
         case nil: self.init()
         case .absent: self.init(ifNoneMatch: [.any])
         case .present: self.init(ifMatch: [.any])
         case .matches(let etag): self.init(ifMatch: [.tag(etag.value)])
         }
+        ifRevision = revision
     }
 }

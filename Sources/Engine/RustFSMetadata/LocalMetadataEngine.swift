@@ -7,8 +7,8 @@ import NIOPosix
 ///
 /// ```swift
 /// let engine = try await LocalMetadataEngine(EngineConfiguration(directory: "data"))
-/// try await engine.write("photos")
-/// try await engine.write("2026/harbour.jpg", in: "photos", .bytes(jpeg))
+/// try await engine.createBucket("photos")
+/// try await engine.putObject("2026/harbour.jpg", in: "photos", .bytes(jpeg))
 /// await engine.close()
 /// ```
 ///

@@ -17,7 +17,8 @@ extension MetadataError {
             case .bucketNotEmpty: .bucketNotEmpty
             case .noSuchKey: .noSuchKey
             case .noSuchVersion, .deleteMarker: .noSuchVersion
-            case .preconditionFailed, .noSuchLease, .repeatedRequest: .preconditionFailed
+            case .preconditionFailed, .repeatedRequest: .preconditionFailed
+            case .noSuchLease: .noSuchLease
             case .objectLocked, .invalidBucketState: .objectLocked
             case .quotaExceeded: .quotaExceeded
             case .changesExpired: .changesExpired
@@ -36,7 +37,9 @@ extension MetadataError {
                 .invalidKey, .lockNotEnabled:
                 .invalidArgument
             }
-        self.init(code, error.detail, stepIndex: stepIndex)
+        let isRevision = error.detail == "x-rustfs-if-revision"
+        self.init(code, isRevision ? "the object does not have that revision" : error.detail, stepIndex: stepIndex)
+        currentRevision = error.revision
     }
 
     /// Of an engine that was not opened.

@@ -4,10 +4,10 @@
 ///
 /// ```swift
 /// do {
-///     try await engine.write("lock", in: "jobs", .bytes([]), if: .absent)
+///     try await engine.putObject("job-17", in: "jobs", .bytes([]), if: .absent)
 /// } catch {
 ///     guard error.code == .preconditionFailed else { throw error }
-///     // Somebody else has the lock.
+///     // The job already exists.
 /// }
 /// ```
 ///
@@ -31,11 +31,11 @@ public struct MetadataError: Error, Sendable, Hashable, CustomStringConvertible 
         public static let noSuchKey = Code("noSuchKey")
         /// The version does not exist, or is a delete marker.
         public static let noSuchVersion = Code("noSuchVersion")
-        /// The object does not meet a ``WriteCondition``.
+        /// The object does not meet a ``WriteCondition``, or does not have the required revision.
         public static let preconditionFailed = Code("preconditionFailed")
         /// A retention or a legal hold protects the version, or object lock keeps the bucket's versioning from being suspended.
         public static let objectLocked = Code("objectLocked")
-        /// The write would exceed the quota of the bucket or of its owner.
+        /// The write would exceed the quota of the bucket or of its owner, or the owner has too many leases.
         public static let quotaExceeded = Code("quotaExceeded")
         /// The object is encrypted, or its bucket encrypts new objects. Only the server has the keys, so use S3 or gRPC.
         public static let encrypted = Code("encrypted")
@@ -53,6 +53,15 @@ public struct MetadataError: Error, Sendable, Hashable, CustomStringConvertible 
         public static let changesExpired = Code("changesExpired")
         /// A snapshot was restored after this position. List the objects again, and watch from a new position.
         public static let historyChanged = Code("historyChanged")
+
+        // Leases and locks.
+
+        /// The lease has ended, never existed, or belongs to another account.
+        public static let noSuchLease = Code("noSuchLease")
+        /// The lease of ``MetadataEngine/withLease(timeToLive:_:)`` has ended, or could not be renewed in time.
+        public static let leaseLost = Code("leaseLost")
+        /// The caller's entry in a ``Lock`` or an ``Election`` was deleted or changed, usually because its lease ended.
+        public static let lockLost = Code("lockLost")
 
         // The moment: the same call may succeed later.
 
@@ -94,6 +103,8 @@ public struct MetadataError: Error, Sendable, Hashable, CustomStringConvertible 
     public var message: String
     /// For a rejected transaction, the zero-based index of the step that failed.
     public var stepIndex: Int?
+    /// After a failed condition, the object's ``Object/revision``, or 0 if it does not exist.
+    public var currentRevision: UInt64?
 
     /// Whether the write may have taken effect. If so, read the object to find out, or retry with a condition.
     public var isOutcomeUnknown: Bool { code == .outcomeUnknown }

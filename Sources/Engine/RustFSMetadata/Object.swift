@@ -16,6 +16,10 @@ public struct Object: Sendable, Hashable {
     public var attributes: ObjectAttributes
     /// Whether the engine stores only a description of the body. See ``ObjectBody/external(description:byteCount:md5:)``.
     public var isExternal: Bool
+    /// Grows with every change to the object, including its tags and its external description, and never repeats.
+    public var revision: UInt64
+    /// The lease whose end deletes the object, if any.
+    public var lease: LeaseID?
 }
 
 /// The content type, user metadata and tags of an object. Together they may take at most 32 KiB.
@@ -92,7 +96,7 @@ extension Object {
         self.init(
             key: key, versionID: VersionID(info.versionID), etag: ETag(info.etag), byteCount: info.size,
             modifiedMilliseconds: info.lastModifiedMilliseconds, attributes: ObjectAttributes(info.attributes),
-            isExternal: info.isExternal)
+            isExternal: info.isExternal, revision: info.revision, lease: LeaseID(stored: info.lease))
     }
 }
 

@@ -10,6 +10,10 @@ public struct ObjectPage: Sendable, Hashable {
         public var byteCount: UInt64
         /// The time of the write, in milliseconds since the Unix epoch.
         public var modifiedMilliseconds: UInt64
+        /// See ``Object/revision``.
+        public var revision: UInt64
+        /// The object's metadata and small body, in a listing `withBodies`.
+        public var content: FetchedObject?
     }
 
     public var objects: [Entry]
@@ -45,14 +49,33 @@ extension MetadataEngine {
         in bucket: String, prefix: String = "", delimiter: String = "", after key: String = "", countMax: Int = 1000,
         consistency: ReadConsistency = .linearizable
     ) async throws(MetadataError) -> ObjectPage {
+        try await listObjects(
+            in: bucket, prefix: prefix, delimiter: delimiter, after: key, countMax: countMax, consistency: consistency,
+            withBodies: false)
+    }
+
+    /// Lists one page of objects, optionally with their small bodies and external descriptions.
+    ///
+    /// `withBodies` sets ``ObjectPage/Entry/content``, and ends a page after about 1 MiB of bodies. The other parameters are
+    /// those of ``listObjects(in:prefix:delimiter:after:countMax:consistency:)``.
+    @_disfavoredOverload
+    public func listObjects(
+        in bucket: String, prefix: String = "", delimiter: String = "", after key: String = "", countMax: Int = 1000,
+        consistency: ReadConsistency = .linearizable, withBodies: Bool
+    ) async throws(MetadataError) -> ObjectPage {
         try checkCount(countMax, in: 1...1000)
         return try await answering { () async throws(EngineError) in
-            let request = ListObjects(
+            var request = ListObjects(
                 bucket: BucketReference(bucket), prefix: Array(prefix.utf8), delimiter: Array(delimiter.utf8),
                 startAfter: Array(key.utf8), maxKeys: countMax, read: ReadOptions(consistency))
+            request.detail = withBodies ? .contents : .stamps
             let page = try await engine.listObjects(request)
+            var entries = zip(page.objects, page.stamps).map { ObjectPage.Entry($0, revision: $1.revision) }
+            for (index, content) in page.contents.enumerated() {
+                entries[index].content = try FetchedObject(entries[index].key, content)
+            }
             return ObjectPage(
-                objects: page.objects.map { ObjectPage.Entry($0) },
+                objects: entries,
                 commonPrefixes: page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) },
                 next: page.nextStartAfter.map { String(decoding: $0, as: UTF8.self) })
         }
@@ -79,7 +102,8 @@ extension MetadataEngine {
             // Longer keys follow the one that is their prefix.
             return try await engine.listObjectVersions(request).versions.prefix { $0.object.key == key }.map { version in
                 ListedVersion(
-                    object: ObjectPage.Entry(version.object), versionID: VersionID(version.versionID),
+                    object: ObjectPage.Entry(version.object, revision: version.revision),
+                    versionID: VersionID(version.versionID),
                     isLatest: version.isLatest,
                     isDeleteMarker: version.isDeleteMarker)
             }
@@ -88,9 +112,9 @@ extension MetadataEngine {
 }
 
 extension ObjectPage.Entry {
-    fileprivate init(_ object: ListedObject) {
+    fileprivate init(_ object: ListedObject, revision: UInt64) {
         self.init(
             key: object.key.description, etag: ETag(object.etag), byteCount: object.size,
-            modifiedMilliseconds: object.lastModifiedMilliseconds)
+            modifiedMilliseconds: object.lastModifiedMilliseconds, revision: revision)
     }
 }

@@ -33,7 +33,8 @@ extension MetadataEngine {
     ///   - byteCountMax: The size limit. A larger object fails with ``MetadataError/Code/limitExceeded``; read it with
     ///     ``getObjectReader(_:in:versionID:consistency:)`` instead.
     /// - Throws: The errors of ``headObject(_:in:versionID:consistency:)``, or ``MetadataError/Code/corruption`` if the content
-    ///   is damaged. Damaged bytes are never returned.
+    ///   is damaged. Damaged bytes are never returned. An object with ``ObjectReader/externalParts`` has no single
+    ///   description, and throws ``MetadataError/Code/invalidArgument``.
     public func getObject(
         _ key: String, in bucket: String, versionID: VersionID? = nil, consistency: ReadConsistency = .linearizable,
         byteCountMax: Int = 64 << 20
@@ -51,11 +52,14 @@ extension MetadataEngine {
                 bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
                 read: ReadOptions(consistency))
             let found = try await engine.getObjectReader(request)
-            return ObjectReader(key, found.info, found.body)
+            return try ObjectReader(key, found.info, found.body)
         }
     }
 
     // MARK: Writing
+
+    // A new parameter changes a method's name and type, which breaks programs that refer to it. So it comes as an overload, which
+    // is disfavored to keep those references unambiguous.
 
     /// Writes an object, or a new version of it.
     ///
@@ -73,15 +77,41 @@ extension MetadataEngine {
         _ key: String, in bucket: String, _ body: ObjectBody, attributes: ObjectAttributes = ObjectAttributes(),
         if condition: WriteCondition? = nil
     ) async throws(MetadataError) -> WrittenVersion {
+        try await putObject(key, in: bucket, body, attributes: attributes, if: condition, ifRevision: nil)
+    }
+
+    /// Writes an object with a revision condition, a lease or a modification time.
+    ///
+    /// - Parameters:
+    ///   - key: The object's key, 1 to 1,024 bytes.
+    ///   - bucket: An existing bucket.
+    ///   - body: The object's content, or a reference to it.
+    ///   - attributes: The object's attributes.
+    ///   - condition: A condition that the current object must meet.
+    ///   - revision: The ``Object/revision`` that the current object must have. 0 requires that it does not exist.
+    ///   - lease: The lease whose end deletes the object. A later put without a lease detaches the object.
+    ///   - modifiedMilliseconds: The modification time to record instead of the present. It must not be in the future.
+    /// - Throws: The errors of ``putObject(_:in:_:attributes:if:)``, ``MetadataError/Code/noSuchLease``, or
+    ///   ``MetadataError/Code/preconditionFailed`` with ``MetadataError/currentRevision``.
+    @discardableResult @_disfavoredOverload
+    public func putObject(
+        _ key: String, in bucket: String, _ body: ObjectBody, attributes: ObjectAttributes = ObjectAttributes(),
+        if condition: WriteCondition? = nil, ifRevision revision: UInt64? = nil, lease: LeaseID? = nil,
+        modifiedMilliseconds: UInt64? = nil
+    ) async throws(MetadataError) -> WrittenVersion {
+        let options = PutOptions(
+            attributes: attributes, condition: condition, revision: revision, lease: lease,
+            modifiedMilliseconds: modifiedMilliseconds)
         if case .bytes = body { try await refuseIfEncrypting(bucket) }
         guard case .bytes(let bytes) = body, bytes.count > VersionBody.inlineByteCountMax else {
             let content = try StoredContent(body)
-            return try await put(key, bucket, content, attributes, condition)
+            return try await put(key, bucket, content, options)
         }
+        try checkPut(key, bucket, options)
         var upload = Upload(to: engine)
         do throws(MetadataError) {
             try await upload.write(bytes)
-            return try await put(key, bucket, try await upload.finish(), attributes, condition)
+            return try await put(key, bucket, try await upload.finish(), options)
         } catch {
             await upload.abort()
             throw error
@@ -102,11 +132,27 @@ extension MetadataEngine {
         _ key: String, in bucket: String, pieces: Pieces, attributes: ObjectAttributes = ObjectAttributes(),
         if condition: WriteCondition? = nil
     ) async throws -> WrittenVersion where Pieces.Element == [UInt8] {
+        try await putObject(key, in: bucket, pieces: pieces, attributes: attributes, if: condition, ifRevision: nil)
+    }
+
+    /// Writes an object from pieces, with a revision condition, a lease or a modification time.
+    ///
+    /// See ``putObject(_:in:_:attributes:if:ifRevision:lease:modifiedMilliseconds:)`` for these parameters.
+    @discardableResult @_disfavoredOverload
+    public func putObject<Pieces: AsyncSequence>(
+        _ key: String, in bucket: String, pieces: Pieces, attributes: ObjectAttributes = ObjectAttributes(),
+        if condition: WriteCondition? = nil, ifRevision revision: UInt64? = nil, lease: LeaseID? = nil,
+        modifiedMilliseconds: UInt64? = nil
+    ) async throws -> WrittenVersion where Pieces.Element == [UInt8] {
+        let options = PutOptions(
+            attributes: attributes, condition: condition, revision: revision, lease: lease,
+            modifiedMilliseconds: modifiedMilliseconds)
         try await refuseIfEncrypting(bucket)
+        try checkPut(key, bucket, options)
         var upload = Upload(to: engine)
         do {
             for try await piece in pieces { try await upload.write(piece) }
-            return try await put(key, bucket, try await upload.finish(), attributes, condition)
+            return try await put(key, bucket, try await upload.finish(), options)
         } catch {
             await upload.abort()
             throw error
@@ -133,11 +179,19 @@ extension MetadataEngine {
         }
     }
 
+    /// Rejects bad arguments before an upload, which would otherwise leave a finished body that no write refers to.
+    private func checkPut(_ key: String, _ bucket: String, _ options: PutOptions) throws(MetadataError) {
+        let empty = try StoredContent(.bytes([]))
+        do throws(EngineError) { _ = try core.putRequest(key, in: BucketReference(bucket), empty, options) } catch {
+            throw MetadataError(error)
+        }
+    }
+
     private func put(
-        _ key: String, _ bucket: String, _ content: StoredContent, _ attributes: ObjectAttributes, _ condition: WriteCondition?
+        _ key: String, _ bucket: String, _ content: StoredContent, _ options: PutOptions
     ) async throws(MetadataError) -> WrittenVersion {
         try await core.writing { () async throws(EngineError) in
-            let request = try PutObject(key, in: bucket, content, attributes, condition, owner: core.owner)
+            let request = try core.putRequest(key, in: BucketReference(bucket), content, options)
             return WrittenVersion(try await engine.write(request))
         }
     }
@@ -153,10 +207,21 @@ extension MetadataEngine {
     public func deleteObject(
         _ key: String, in bucket: String, versionID: VersionID? = nil, if condition: WriteCondition? = nil
     ) async throws(MetadataError) -> DeletedVersion {
+        try await deleteObject(key, in: bucket, versionID: versionID, if: condition, ifRevision: nil)
+    }
+
+    /// Deletes an object or a version only if it has the given ``Object/revision``.
+    ///
+    /// - Throws: ``MetadataError/Code/preconditionFailed`` with ``MetadataError/currentRevision``.
+    @discardableResult @_disfavoredOverload
+    public func deleteObject(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, if condition: WriteCondition? = nil,
+        ifRevision revision: UInt64?
+    ) async throws(MetadataError) -> DeletedVersion {
         try await core.writing { () async throws(EngineError) in
             let request = DeleteObject(
                 bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value, owner: core.owner,
-                conditions: WriteConditions(condition))
+                conditions: WriteConditions(condition, revision: revision))
             return DeletedVersion(try await engine.write(request))
         }
     }
@@ -178,8 +243,11 @@ public struct WrittenVersion: Sendable, Hashable {
     public var etag: ETag
     /// The time of the write, in milliseconds since the Unix epoch.
     public var modifiedMilliseconds: UInt64
+    /// The object's new ``Object/revision``. It is 0 while a cluster member runs a release without revisions.
+    public var revision: UInt64
 
     init(_ result: PutObjectResult) {
+        revision = result.revision
         versionID = VersionID(result.versionID)
         etag = ETag(result.etag)
         modifiedMilliseconds = result.lastModifiedMilliseconds
@@ -192,8 +260,11 @@ public struct DeletedVersion: Sendable, Hashable {
     public var versionID: VersionID?
     /// Whether the deletion created or removed a delete marker.
     public var isDeleteMarker: Bool
+    /// The revision of the deletion itself, or 0 if nothing changed.
+    public var revision: UInt64
 
     init(_ result: DeleteObjectResult) {
+        revision = result.revision
         versionID = result.versionID.map { VersionID($0) }
         isDeleteMarker = result.isDeleteMarker
     }
@@ -203,14 +274,30 @@ extension ObjectKey {
     init(_ text: String) throws(EngineError) { try self.init(Array(text.utf8)) }
 }
 
-extension PutObject {
-    convenience init(
-        _ key: String, in bucket: String, _ content: StoredContent, _ attributes: ObjectAttributes,
-        _ condition: WriteCondition?,
-        owner: Owner
-    ) throws(EngineError) {
-        self.init(
-            bucket: BucketReference(bucket), key: try ObjectKey(key), body: content.body, etag: content.etag,
-            attributes: attributes.stored, owner: owner, conditions: WriteConditions(condition))
+/// The optional arguments of a put.
+struct PutOptions: Sendable {
+    var attributes: ObjectAttributes
+    var condition: WriteCondition?
+    var revision: UInt64?
+    var lease: LeaseID?
+    var modifiedMilliseconds: UInt64?
+}
+
+extension EngineCore {
+    /// A supplied time may come from a clock that is slightly ahead. The state machine then records the present.
+    private static let clockLeadMillisecondsMax: UInt64 = 1000
+
+    func putRequest(
+        _ key: String, in bucket: BucketReference, _ content: StoredContent, _ options: PutOptions
+    ) throws(EngineError) -> PutObject {
+        if let modified = options.modifiedMilliseconds, modified > engine.time.now + Self.clockLeadMillisecondsMax {
+            throw EngineError(.invalidArgument, "modifiedMilliseconds must not be in the future")
+        }
+        var conditions = WriteConditions(options.condition, revision: options.revision)
+        conditions.lease = options.lease.map { reference(to: $0) }
+        return PutObject(
+            bucket: bucket, key: try ObjectKey(key), body: content.body, etag: content.etag,
+            attributes: options.attributes.stored, owner: owner, conditions: conditions,
+            protection: ObjectProtection(originalMilliseconds: options.modifiedMilliseconds))
     }
 }

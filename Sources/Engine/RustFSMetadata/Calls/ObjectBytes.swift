@@ -6,18 +6,22 @@ import NIOCore
 /// Reads the content of one version in pieces.
 public struct ObjectReader: Sendable {
     public let object: Object
+    /// The parts of an object that was assembled from external parts, in order. It is empty for any other object.
+    public let externalParts: [ExternalPart]
     private let body: VersionReader
     private let isEncrypted: Bool
 
-    init(_ key: String, _ info: ObjectInfo, _ body: VersionReader) {
+    init(_ key: String, _ info: ObjectInfo, _ body: VersionReader) throws(EngineError) {
+        externalParts = try ExternalPart.all(of: info, in: body.inlineBytes)
         object = Object(key, info)
         isEncrypted = info.isEncrypted
         self.body = body
     }
 
-    /// The description of the object's external content, or `nil` if the engine stores the content.
+    /// The description of the object's external content, or `nil` if the engine stores the content or the object has
+    /// ``externalParts``.
     public var externalDescription: [UInt8]? {
-        object.isExternal ? body.inlineBytes.map { Array($0.readableBytesView) } : nil
+        object.isExternal && externalParts.isEmpty ? body.inlineBytes.map { Array($0.readableBytesView) } : nil
     }
 
     /// - Parameters:
@@ -35,6 +39,9 @@ public struct ObjectReader: Sendable {
     }
 
     func readAll(byteCountMax: Int) async throws(MetadataError) -> ObjectBody {
+        guard externalParts.isEmpty else {
+            throw MetadataError(.invalidArgument, "the object consists of external parts: read them with getObjectReader")
+        }
         if let externalDescription {
             return .external(description: externalDescription, byteCount: object.byteCount, md5: object.etag.value.md5)
         }
@@ -127,7 +134,7 @@ struct Upload: Sendable {
 }
 
 extension EntityTag {
-    fileprivate var md5: [UInt8] {
+    var md5: [UInt8] {
         [high, low].flatMap { half in (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) } }
     }
 }

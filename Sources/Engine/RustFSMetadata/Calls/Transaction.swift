@@ -14,10 +14,11 @@ import MetadataState
 /// Each step sees the effects of earlier steps. The limits are 1,000 steps, 128 KiB per body and 8 MiB in total.
 public struct Transaction: Sendable {
     enum Step: Sendable {
-        case put(key: String, bucket: String, ObjectBody, ObjectAttributes, WriteCondition?)
-        case delete(key: String, bucket: String, VersionID?, WriteCondition?)
+        case put(key: String, bucket: String, ObjectBody, PutOptions)
+        case delete(key: String, bucket: String, VersionID?, WriteCondition?, revision: UInt64?)
         case setTags([String: String], key: String, bucket: String)
-        case require(WriteCondition, key: String, bucket: String)
+        case require(WriteCondition?, revision: UInt64?, key: String, bucket: String)
+        case get(key: String, bucket: String, withBody: Bool)
     }
 
     var steps: [Step] = []
@@ -28,12 +29,31 @@ public struct Transaction: Sendable {
     public mutating func put(
         _ key: String, in bucket: String, _ body: ObjectBody, attributes: ObjectAttributes = ObjectAttributes(),
         if condition: WriteCondition? = nil
-    ) { steps.append(.put(key: key, bucket: bucket, body, attributes, condition)) }
+    ) { put(key, in: bucket, body, attributes: attributes, if: condition, ifRevision: nil) }
+
+    /// Adds a step that works like ``MetadataEngine/putObject(_:in:_:attributes:if:ifRevision:lease:modifiedMilliseconds:)``.
+    @_disfavoredOverload
+    public mutating func put(
+        _ key: String, in bucket: String, _ body: ObjectBody, attributes: ObjectAttributes = ObjectAttributes(),
+        if condition: WriteCondition? = nil, ifRevision revision: UInt64? = nil, lease: LeaseID? = nil,
+        modifiedMilliseconds: UInt64? = nil
+    ) {
+        let options = PutOptions(
+            attributes: attributes, condition: condition, revision: revision, lease: lease,
+            modifiedMilliseconds: modifiedMilliseconds)
+        steps.append(.put(key: key, bucket: bucket, body, options))
+    }
 
     /// Adds a step that works like ``MetadataEngine/deleteObject(_:in:versionID:if:)``.
     public mutating func delete(
         _ key: String, in bucket: String, versionID: VersionID? = nil, if condition: WriteCondition? = nil
-    ) { steps.append(.delete(key: key, bucket: bucket, versionID, condition)) }
+    ) { steps.append(.delete(key: key, bucket: bucket, versionID, condition, revision: nil)) }
+
+    /// Adds a step that works like ``MetadataEngine/deleteObject(_:in:versionID:if:ifRevision:)``.
+    public mutating func delete(
+        _ key: String, in bucket: String, versionID: VersionID? = nil, if condition: WriteCondition? = nil,
+        ifRevision revision: UInt64?
+    ) { steps.append(.delete(key: key, bucket: bucket, versionID, condition, revision: revision)) }
 
     /// Adds a step that works like ``MetadataEngine/setObjectTags(_:of:in:)``.
     public mutating func setTags(_ tags: [String: String], of key: String, in bucket: String) {
@@ -42,7 +62,24 @@ public struct Transaction: Sendable {
 
     /// Adds a step that changes nothing, but fails the transaction unless the object meets the condition.
     public mutating func require(_ condition: WriteCondition, of key: String, in bucket: String) {
-        steps.append(.require(condition, key: key, bucket: bucket))
+        steps.append(.require(condition, revision: nil, key: key, bucket: bucket))
+    }
+
+    /// Adds a step that fails the transaction unless the object has this ``Object/revision``. 0 requires that it does not exist.
+    public mutating func require(revision: UInt64, of key: String, in bucket: String) {
+        steps.append(.require(nil, revision: revision, key: key, bucket: bucket))
+    }
+
+    /// Adds a step that fails the transaction unless the caller still holds the lock, or is still the leader.
+    public mutating func require(_ ownership: Ownership) {
+        require(revision: ownership.token, of: ownership.key, in: ownership.bucket)
+    }
+
+    /// Adds a step that reads an object as it is at this point of the transaction.
+    ///
+    /// ``MetadataEngine/commitAndRead(_:)`` returns the result. The reads of one transaction may total 1 MiB.
+    public mutating func get(_ key: String, in bucket: String, withBody: Bool = true) {
+        steps.append(.get(key: key, bucket: bucket, withBody: withBody))
     }
 }
 
@@ -50,8 +87,31 @@ public struct Transaction: Sendable {
 public enum CommittedStep: Sendable, Hashable {
     case put(WrittenVersion)
     case deleted(DeletedVersion)
-    /// The step replaced tags or checked a condition.
+    /// The step replaced tags, checked a condition or read an object.
     case done
+}
+
+/// The result of one step of a transaction, with what the step has read.
+public struct StepResult: Sendable, Hashable {
+    public var step = CommittedStep.done
+    /// The revision that the step made or read, or 0 if there is none.
+    public var revision: UInt64 = 0
+    /// What ``Transaction/get(_:in:withBody:)`` found. It is `nil` if the object does not exist, and for other steps.
+    public var content: FetchedObject?
+
+    fileprivate init(_ asked: Transaction.Step, _ reply: MetadataReply) throws(MetadataError) {
+        switch (asked, reply) {
+        case (.put, .put(let result)): (step, revision) = (.put(WrittenVersion(result)), result.revision)
+        case (.delete, .deleted(let result)): (step, revision) = (.deleted(DeletedVersion(result)), result.revision)
+        case (.setTags, .put(let result)): revision = result.revision
+        case (.get(let key, _, _), .read(let result?)):
+            do throws(EngineError) { content = try FetchedObject(key, SmallObject(result)) } catch {
+                throw MetadataError(error)
+            }
+            revision = content?.object.revision ?? 0
+        default: break
+        }
+    }
 }
 
 extension MetadataEngine {
@@ -61,11 +121,16 @@ extension MetadataEngine {
     /// - Throws: The error that the failed step would throw on its own. ``MetadataError/stepIndex`` identifies the step.
     @discardableResult
     public func commit(_ transaction: Transaction) async throws(MetadataError) -> [CommittedStep] {
+        try await commitAndRead(transaction).map(\.step)
+    }
+
+    /// Works like ``commit(_:)``, and also returns each step's revision and the objects that the transaction has read.
+    public func commitAndRead(_ transaction: Transaction) async throws(MetadataError) -> [StepResult] {
         var changes: [MetadataChange] = []
         var checked: Set<String> = []
         for (index, step) in transaction.steps.enumerated() {
             do throws(MetadataError) {
-                if case .put(_, let bucket, .bytes, _, _) = step, checked.insert(bucket).inserted {
+                if case .put(_, let bucket, .bytes, _) = step, checked.insert(bucket).inserted {
                     try await refuseIfEncrypting(bucket)
                 }
                 changes.append(try change(step))
@@ -78,37 +143,34 @@ extension MetadataEngine {
         switch outcome {
         case .refused(let index, let error): throw MetadataError(error, stepIndex: index)
         case .committed(let replies):
-            return zip(transaction.steps, replies).map { step, reply in
-                switch (step, reply) {
-                case (.put, .put(let result)): .put(WrittenVersion(result))
-                case (.delete, .deleted(let result)): .deleted(DeletedVersion(result))
-                default: .done
-                }
-            }
+            return try zip(transaction.steps, replies).map { pair throws(MetadataError) in try StepResult(pair.0, pair.1) }
         }
     }
 
     private func change(_ step: Transaction.Step) throws(MetadataError) -> MetadataChange {
         var content: StoredContent?
-        if case .put(_, _, let body, _, _) = step { content = try StoredContent(body) }
+        if case .put(_, _, let body, _) = step { content = try StoredContent(body) }
         do throws(EngineError) {
             switch (step, content) {
-            case (.put(let key, let bucket, _, let attributes, let condition), let content?):
-                return .putObject(try PutObject(key, in: bucket, content, attributes, condition, owner: core.owner))
+            case (.put(let key, let bucket, _, let options), let content?):
+                return .putObject(try core.putRequest(key, in: BucketReference(bucket), content, options))
             case (.put, nil): preconditionFailure("a body has a content")
-            case (.delete(let key, let bucket, let versionID, let condition), _):
+            case (.delete(let key, let bucket, let versionID, let condition, let revision), _):
                 return .deleteObject(
                     DeleteObject(
                         bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
                         owner: core.owner,
-                        conditions: WriteConditions(condition)))
+                        conditions: WriteConditions(condition, revision: revision)))
             case (.setTags(let tags, let key, let bucket), _):
                 return .setObjectTagging(
                     SetObjectTagging(bucket: BucketReference(bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
-            case (.require(let condition, let key, let bucket), _):
+            case (.get(let key, let bucket, let withBody), _):
+                return .readObject(ReadObject(bucket: BucketReference(bucket), key: try ObjectKey(key), withBody: withBody))
+            case (.require(let condition, let revision, let key, let bucket), _):
                 return .checkObject(
                     CheckObject(
-                        bucket: BucketReference(bucket), key: try ObjectKey(key), conditions: WriteConditions(condition)))
+                        bucket: BucketReference(bucket), key: try ObjectKey(key),
+                        conditions: WriteConditions(condition, revision: revision)))
             }
         } catch { throw MetadataError(error) }
     }

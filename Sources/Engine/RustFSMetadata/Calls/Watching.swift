@@ -1,5 +1,6 @@
 import Engines
 import MetadataState
+import NIOCore
 
 /// A position in the change feed, between one change and the next.
 ///
@@ -58,6 +59,13 @@ public struct Change: Sendable, Hashable {
     public var versionID: VersionID?
     /// The size of the object, if the change wrote one.
     public var byteCount: UInt64?
+    /// The revision that the change made. It is 0 for a change to a bucket, and for one from a release without revisions.
+    public var revision: UInt64
+    /// Whether the object was deleted because its lease ended.
+    public var isLeaseEnd: Bool
+    /// The object's metadata and small body, in a watch `withBodies`. It is `nil` for a deletion, and if the version has been
+    /// changed or removed since, in which case a later change follows.
+    public var content: FetchedObject?
 }
 
 /// One page of the change feed.
@@ -69,10 +77,22 @@ public struct ChangePage: Sendable, Hashable {
     /// Whether there were no further changes at the time of the call.
     public var isLast: Bool
 
-    init(_ page: ListChangesPage) {
+    fileprivate init(_ request: ListChanges, withBodies: Bool, from engine: any EngineCore.Engine) async throws(EngineError) {
+        let page = try await engine.listChanges(request)
         changes = page.changes.map { Change($0, history: page.history) }
         position = ChangePosition(history: page.history, page.end)
         isLast = page.isLast
+        guard withBodies, !changes.isEmpty else { return }
+        let objects = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+            try reader.objects(of: page.changes)
+        }
+        if objects.count < changes.count {
+            changes.removeSubrange(objects.count...)
+            (position, isLast) = (changes[objects.count - 1].position, false)
+        }
+        for case (let index, let object?) in objects.enumerated() {
+            changes[index].content = try FetchedObject(changes[index].key ?? "", object)
+        }
     }
 }
 
@@ -83,18 +103,21 @@ public struct Changes: AsyncSequence, Sendable {
 
     let engine: any EngineCore.Engine
     let request: ListChanges
+    let withBodies: Bool
 
-    public func makeAsyncIterator() -> Iterator { Iterator(engine: engine, request: request) }
+    public func makeAsyncIterator() -> Iterator { Iterator(engine: engine, request: request, withBodies: withBodies) }
 
     public struct Iterator: AsyncIteratorProtocol {
         let engine: any EngineCore.Engine
         var request: ListChanges
+        let withBodies: Bool
         /// In reverse.
         private var page: [Change] = []
 
-        init(engine: any EngineCore.Engine, request: ListChanges) {
+        init(engine: any EngineCore.Engine, request: ListChanges, withBodies: Bool) {
             self.engine = engine
             self.request = request
+            self.withBodies = withBodies
         }
 
         /// Waits for the next change.
@@ -106,11 +129,11 @@ public struct Changes: AsyncSequence, Sendable {
             while page.isEmpty {
                 let request = request
                 let found = try await answering { () async throws(EngineError) in
-                    try await engine.listChanges(request)
+                    try await ChangePage(request, withBodies: withBodies, from: engine)
                 }
-                self.request.goOn(from: ChangePosition(history: found.history, found.end))
-                page = ChangePage(found).changes.reversed()
-                if page.isEmpty, found.isLast { await engine.awaitChange(after: found.end.index) }
+                self.request.goOn(from: found.position)
+                page = found.changes.reversed()
+                if page.isEmpty, found.isLast { await engine.awaitChange(after: found.position.position.index) }
                 if Task.isCancelled { return nil }
             }
             return page.removeLast()
@@ -138,9 +161,17 @@ extension MetadataEngine {
     public func listChanges(
         after position: ChangePosition?, buckets: Set<String> = [], prefix: String = ""
     ) async throws(MetadataError) -> ChangePage {
+        try await listChanges(after: position, buckets: buckets, prefix: prefix, withBodies: false)
+    }
+
+    /// Lists changes, optionally with their ``Change/content``. A page then ends after about 1 MiB of bodies.
+    @_disfavoredOverload
+    public func listChanges(
+        after position: ChangePosition?, buckets: Set<String> = [], prefix: String = "", withBodies: Bool
+    ) async throws(MetadataError) -> ChangePage {
         let request = ListChanges(position, buckets, prefix)
         return try await answering { () async throws(EngineError) in
-            ChangePage(try await engine.listChanges(request))
+            try await ChangePage(request, withBodies: withBodies, from: engine)
         }
     }
 
@@ -153,7 +184,41 @@ extension MetadataEngine {
     ///   - buckets: The buckets to watch. An empty set means all buckets.
     ///   - prefix: Reports only keys with this prefix. A prefix also excludes changes to the buckets themselves.
     public func watch(after position: ChangePosition?, buckets: Set<String> = [], prefix: String = "") -> Changes {
-        Changes(engine: engine, request: ListChanges(position, buckets, prefix))
+        watch(after: position, buckets: buckets, prefix: prefix, withBodies: false)
+    }
+
+    /// Watches changes, optionally with their ``Change/content``.
+    @_disfavoredOverload
+    public func watch(after position: ChangePosition?, buckets: Set<String> = [], prefix: String = "", withBodies: Bool)
+        -> Changes
+    {
+        Changes(engine: engine, request: ListChanges(position, buckets, prefix), withBodies: withBodies)
+    }
+}
+
+extension EngineReader {
+    /// The versions that the first changes made, up to about a megabyte, like a page of a listing.
+    fileprivate func objects(of changes: [ListedChange]) throws(MetadataReadError) -> [SmallObject?] {
+        var (objects, byteCount): ([SmallObject?], Int) = ([], 0)
+        for change in changes where byteCount < 1 << 20 {
+            let object = try object(madeBy: change.record)
+            objects.append(object)
+            byteCount += object?.bytes?.readableBytes ?? 0
+        }
+        return objects
+    }
+
+    private func object(madeBy change: ChangeRecord) throws(MetadataReadError) -> SmallObject? {
+        guard change.revision != 0, [.objectCreated, .objectUpdated].contains(Change.Kind(change.kind)),
+            let bucket = try bucket(named: change.bucket)
+        else { return nil }
+        do throws(MetadataReadError) {
+            let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID ?? .null, in: bucket)
+            return version.revision == change.revision ? try metadata.smallObject(version, in: bucket) : nil
+        } catch {
+            guard case .failed(let cause) = error, [.noSuchVersion, .deleteMarker].contains(cause.code) else { throw error }
+            return nil
+        }
     }
 }
 
@@ -177,7 +242,8 @@ extension Change {
             position: ChangePosition(history: history, change.position), kind: Kind(record.kind),
             milliseconds: record.timestamp,
             bucket: record.bucket, key: record.key.isEmpty ? nil : String(decoding: record.key, as: UTF8.self),
-            versionID: record.versionID.map { VersionID($0) }, byteCount: record.kind == .objectCreated ? record.size : nil)
+            versionID: record.versionID.map { VersionID($0) }, byteCount: record.kind == .objectCreated ? record.size : nil,
+            revision: record.revision, isLeaseEnd: record.cause.means == .lease)
     }
 }
 
