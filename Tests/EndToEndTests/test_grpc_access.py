@@ -46,7 +46,7 @@ def enable_lists(s3, bucket):
     s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
 
 
-@pytest.mark.parametrize("prefix, allowed", [("closed/", set()), ("open/", {"GetObject", "DownloadObject", "ListObjects", "check"})])
+@pytest.mark.parametrize("prefix, allowed", [("closed/", set()), ("open/", {"GetObject", "DownloadObject", "ListObjects", "check", "get"})])
 def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, allowed):
     reader = grant(
         allow("s3:GetObject", f"{bucket}/open/*"), allow("s3:ListBucket", bucket, Condition={"StringLike": {"s3:prefix": "open/*"}}))
@@ -65,12 +65,14 @@ def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, a
         "CreateMultipartUpload": target, "UploadPart": {"stream": iter([head])}, "ListParts": {"upload": upload},
         "CompleteMultipartUpload": {"upload": upload, "parts": [part]}, "AbortMultipartUpload": {"upload": upload},
         "Commit": {"operations": [{"delete": target}]}, "Watch": {"buckets": [bucket], "prefixes": [prefix]},
+        "ListReleasedBodies": whole, "AcknowledgeReleasedBodies": {**whole, "ids": [1]},
     }
     operations = {
         "check": target, "put": requests["PutObject"], "delete": target, "set_tags": requests["SetObjectTags"],
-        "set_attributes": {**target, "etag": etag},
+        "set_attributes": {**target, "etag": etag}, "get": target,
     }
-    assert set(requests) == set(METHODS) and set(operations) == set(messages.Operation.DESCRIPTOR.fields_by_name)
+    for_everyone = {"GrantLease", "KeepAlive", "RevokeLease", "GetLease", "GetFeatures"}
+    assert set(requests) == set(METHODS) - for_everyone and set(operations) == set(messages.Operation.DESCRIPTOR.fields_by_name)
 
     def call(name):
         if name in operations:

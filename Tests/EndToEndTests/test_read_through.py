@@ -12,6 +12,7 @@ import pytest
 from support.clients import error_of, make_client, raw
 from support.migration import PARTS, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
 from support.server import wait_for, write_configuration
+from test_request_ids import attempt
 
 
 @pytest.fixture
@@ -57,6 +58,12 @@ def test_reads_come_from_the_source_by_our_rules(source, switch, own_server):
     condition = {"StringEquals": {"s3:ExistingObjectTag/open": "yes"}}
     s3.put_bucket_policy(Bucket="reads", Policy=policy("reads/*", Principal="*", Condition=condition))
     assert [raw(own_server, "GET", f"/reads/{key}", sign=False).status for key in ("tagged", "empty")] == [200, 403]
+
+
+def test_a_deletion_with_a_request_id_is_not_mistaken_for_its_note(switch, own_server):
+    switch("once", [("k", b"old")]).put_object(Bucket="once", Key="k", Body=b"new")
+    assert attempt(own_server, "id").DeleteObject(bucket="once", key="k").revision
+    assert raw(own_server, "GET", "/once/k").code == "NoSuchKey"
 
 
 def test_nobody_gets_a_bucket_of_the_source_by_making_one_of_its_name(source, own_server):

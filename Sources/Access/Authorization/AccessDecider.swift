@@ -232,6 +232,25 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
     }
 
+    /// The error as the caller may see it. Whoever could read or list the object learns the revision on which a condition failed.
+    package func disclosing(_ error: S3Error, to request: ClientRequest) -> S3Error {
+        let error = hidingMissingKeys(error, from: request)
+        guard let revision = error.undisclosedRevision, mayKnowRevision(request) else { return error }
+        return error.telling(revision: revision)
+    }
+
+    private func mayKnowRevision(_ request: ClientRequest) -> Bool {
+        guard let right = request.right, request.isDecidedByPolicies else { return true }
+        guard let rules = rulesAtHand(of: right) else { return false }
+        // A check that names a version fails on the latest one.
+        let isVersion = request.operation == .deleteObject && request.versionText != nil
+        var reading = request
+        (reading.operation, reading.versionText) = (.headObject, isVersion ? request.versionText : nil)
+        let listing = request.listing(
+            isVersion ? .listObjectVersions : .listObjects, prefix: String(decoding: request.key, as: UTF8.self))
+        return [reading, listing].contains { rules.admits($0, to: request.bucket, of: right.bucketOwner) }
+    }
+
     /// Who may not list a bucket does not learn which keys it lacks, either.
     package func hidingMissingKeys(_ error: S3Error, from request: ClientRequest) -> S3Error {
         let isAbsence =

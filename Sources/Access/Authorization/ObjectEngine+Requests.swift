@@ -12,6 +12,15 @@ extension ObjectEngine {
         }
     }
 
+    /// As `commit`, but throws if the request id is the reason for a refusal, which is then about none of the changes.
+    package func commitOnce(_ changes: [MetadataChange]) async throws(EngineError) -> TransactionOutcome {
+        let outcome = try await commit(changes)
+        if case .refused(_, let error) = outcome, error.code == .repeatedRequest || error.code == .idempotencyMismatch {
+            throw error
+        }
+        return outcome
+    }
+
     /// Waits until this node has every write that the cluster has acknowledged.
     package func awaitNewest() async throws(S3Error) {
         do throws(EngineError) { _ = try await awaitRead(.linearizable) } catch { throw S3Error(error) }

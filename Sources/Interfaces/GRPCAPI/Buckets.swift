@@ -7,23 +7,26 @@ import SwiftProtobuf
 
 extension MetadataService {
     func createBucket(_ message: RPCCreateBucketRequest, _ context: GRPCContext) -> GRPCReply<RPCCreateBucketResponse> {
-        answer(
-            context,
-            UnaryCall(request: { ClientRequest(.createBucket, by: $0, bucket: message.bucket) }) { request throws(S3Error) in
+        once(
+            message, context, replay: { _ in .with { $0.appliedIndex = appliedIndex } },
+            call: UnaryCall(request: { ClientRequest(.createBucket, by: $0, bucket: message.bucket) }) {
+                request throws(S3Error) in
                 try BucketName.validate(new: request.bucket)
                 var documents = BucketDocuments()
                 documents[.ownershipControls] = objects.defaultOwnership.document
-                try await engine.write(
-                    CreateBucket(name: request.bucket, owner: request.identity.owner, location: "", documents: documents),
-                    for: request)
+                var creation = CreateBucket(
+                    name: request.bucket, owner: request.identity.owner, location: "", documents: documents)
+                if request.attempt != nil { creation.cause = request.cause }
+                try await engine.write(creation, for: request)
                 return .with { $0.appliedIndex = appliedIndex }
             })
     }
 
     func deleteBucket(_ message: RPCDeleteBucketRequest, _ context: GRPCContext) -> GRPCReply<RPCDeleteBucketResponse> {
-        answer(
-            context,
-            UnaryCall(request: { ClientRequest(.deleteBucket, by: $0, bucket: message.bucket) }) { request throws(S3Error) in
+        once(
+            message, context, replay: { _ in .with { $0.appliedIndex = appliedIndex } },
+            call: UnaryCall(request: { ClientRequest(.deleteBucket, by: $0, bucket: message.bucket) }) {
+                request throws(S3Error) in
                 let bucket = try request.bucketReference()
                 try await engine.write(DeleteBucket(bucket: bucket), for: request)
                 return .with { $0.appliedIndex = appliedIndex }
@@ -63,9 +66,9 @@ extension MetadataService {
     func setBucketVersioning(
         _ message: RPCSetBucketVersioningRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCSetBucketVersioningResponse> {
-        answer(
-            context,
-            UnaryCall(request: { ClientRequest(.putBucketVersioning, by: $0, bucket: message.bucket) }) {
+        once(
+            message, context, replay: { _ in .with { $0.appliedIndex = appliedIndex } },
+            call: UnaryCall(request: { ClientRequest(.putBucketVersioning, by: $0, bucket: message.bucket) }) {
                 request throws(S3Error) in
                 let versioning: BucketVersioning
                 switch message.versioning {

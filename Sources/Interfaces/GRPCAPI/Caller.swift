@@ -14,6 +14,8 @@ struct Caller: Sendable {
     let identity: S3Identity
     let context: GRPCContext
     let nowMilliseconds: UInt64
+    /// Set by `once` if the call has a request id.
+    var attempt: RequestAttempt?
 }
 
 extension MetadataService {
@@ -78,6 +80,7 @@ extension ClientRequest {
             operation, bucket: bucket, key: Array(key.utf8), by: caller.identity, from: origin,
             nowMilliseconds: caller.nowMilliseconds)
         (self.read, versionText) = (read, versionID.isEmpty ? nil : versionID)
+        attempt = caller.attempt
         if let prefix { options[.prefix] = prefix }
         // No call gives tags to a bucket, and none is decided a second time for them.
         if operation == .createBucket { bucketTags = [] }
@@ -87,7 +90,14 @@ extension ClientRequest {
     func under(_ conditions: RPCConditions) throws(S3Error) -> ClientRequest {
         var request = self
         (request.ifMatch, request.ifNoneMatch) = (try conditions.checkedTags(), conditions.ifAbsent ? ["*"] : [])
+        if conditions.hasIfRevision { request.ifRevision = conditions.ifRevision }
         return request
+    }
+
+    /// A write with a request id is always strong, because only applying it shows whether it is a duplicate.
+    mutating func acknowledge(_ consistency: RPCWriteConsistency) throws(S3Error) {
+        write = try WriteConsistency(consistency)
+        if attempt != nil { write = .strong }
     }
 
     /// The same of a moment of the past.

@@ -10,6 +10,8 @@ extension GRPCStatus {
     }
 
     init(_ error: S3Error, metadata: [String: String]) {
+        var metadata = metadata
+        metadata["revision"] = error.toldRevision
         self = GRPCStatus(GRPCStatusCode(error), error.message).with(
             reason: error.code, domain: Self.domain, metadata: metadata)
         if error.status.code >= 500, code != .unimplemented { cause = error.cause ?? error.message }

@@ -146,6 +146,38 @@ extension RPCObject {
             $0.owner = info.owner.canonicalID
             $0.attributes = RPCAttributes(info.attributes)
             $0.isExternal = info.isExternal
+            $0.revision = info.revision
+            $0.lease = info.lease
+        }
+    }
+}
+
+extension RPCContent {
+    /// - Parameter plaintext: the body, or what describes an external one. A body above 128 KiB is left out.
+    init(_ info: ObjectInfo, _ plaintext: ByteBuffer) throws(S3Error) {
+        self.init()
+        if !info.isExternal {
+            if plaintext.readableBytes <= VersionBody.inlineByteCountMax { data = Data(plaintext) }
+        } else if info.parts.isEmpty {
+            external = Data(plaintext)
+        } else {
+            let descriptions: [[UInt8]]
+            do throws(EngineError) { descriptions = try info.partDescriptions(in: plaintext) } catch { throw S3Error(error) }
+            externalParts = zip(info.parts, descriptions).map { part, description in
+                .with { ($0.description_p, $0.size, $0.etag) = (Data(description), part.size, part.etag.unquoted) }
+            }
+        }
+    }
+}
+
+extension RPCRenameObjectResponse {
+    init(_ result: PutObjectResult, appliedIndex: UInt64) {
+        self = .with {
+            $0.versionID = result.versionID.text
+            $0.etag = result.etag.unquoted
+            $0.modifiedMs = result.lastModifiedMilliseconds
+            $0.revision = result.revision
+            $0.appliedIndex = appliedIndex
         }
     }
 }
@@ -156,6 +188,7 @@ extension RPCPutObjectResponse {
             $0.versionID = result.versionID.text
             $0.etag = result.etag.unquoted
             $0.modifiedMs = result.lastModifiedMilliseconds
+            $0.revision = result.revision
             $0.appliedIndex = appliedIndex
         }
     }
@@ -166,6 +199,7 @@ extension RPCDeleteObjectResponse {
         self = .with {
             $0.versionID = result.versionID?.text ?? ""
             $0.isDeleteMarker = result.isDeleteMarker
+            $0.revision = result.revision
             $0.appliedIndex = appliedIndex
         }
     }

@@ -10,9 +10,13 @@ extension MetadataService {
     func createMultipartUpload(
         _ message: RPCCreateMultipartUploadRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCCreateMultipartUploadResponse> {
-        answer(
-            context,
-            UnaryCall(request: { caller throws(S3Error) in
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in
+                guard case .uploadCreated(let id)? = replies.last else { throw S3Error.reusedRequestID }
+                return response(id, to: message)
+            },
+            call: UnaryCall(request: { caller throws(S3Error) in
                 let object = RPCObjectToPut.with {
                     ($0.bucket, $0.key, $0.attributes) = (message.bucket, message.key, message.attributes)
                 }
@@ -23,13 +27,17 @@ extension MetadataService {
                 let upload = CreateMultipartUpload(
                     bucket: try request.bucketReference(), key: try request.objectKey(), attributes: attributes,
                     owner: request.objectOwner, checksumAlgorithm: nil, checksumKind: nil,
-                    protection: ObjectProtection(encryption: cipher?.encryption))
-                let id = try await engine.write(upload, for: request)
-                return .with {
-                    $0.upload = RPCMultipartUpload(id, of: message.key, in: message.bucket)
-                    $0.appliedIndex = appliedIndex
-                }
+                    protection: ObjectProtection(
+                        encryption: cipher?.encryption, originalMilliseconds: try originalTime(message.modifiedMs, request)))
+                return response(try await engine.write(upload, for: request), to: message)
             })
+    }
+
+    private func response(_ id: UploadID, to message: RPCCreateMultipartUploadRequest) -> RPCCreateMultipartUploadResponse {
+        .with {
+            $0.upload = RPCMultipartUpload(id, of: message.key, in: message.bucket)
+            $0.appliedIndex = appliedIndex
+        }
     }
 
     func uploadPart(
@@ -38,27 +46,76 @@ extension MetadataService {
         guard case .target(let target)? = try await messages.next()?.part else {
             throw GRPCStatus(S3Error.invalid("the first message must contain the target"))
         }
+        if target.hasExternal, try await messages.next() != nil {
+            throw GRPCStatus(S3Error.invalid("no data may follow the target of an external part"))
+        }
+        let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
         do throws(S3Error) {
-            var request = ClientRequest(.uploadPart, by: try await newestCaller(context), of: target.upload)
-            request.admit(try await access.decide(request))
-            let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
-            let part = try await objects.storePart(
-                try ClientRequest.partNumber("\(target.number)"), body, customerKey: nil, request
-            ).part
-            return .with {
-                $0.part = RPCPart(part.number, part.etag, size: part.size)
-                $0.appliedIndex = appliedIndex
+            let part: RPCPart = try await once(
+                RPCUploadPartRequest.with { $0.target = target }, context,
+                replay: { _ throws(S3Error) in
+                    do throws(S3Error) { return try await repeatedPart(target, body) } catch { throw error.afterWriting }
+                }
+            ) { caller throws(S3Error) in
+                var request = ClientRequest(.uploadPart, by: caller, of: target.upload)
+                request.admit(try await access.decide(request))
+                let number = try ClientRequest.partNumber("\(target.number)")
+                if target.hasExternal { return try await putPart(number, target.external, request) }
+                let part = try await objects.storePart(number, body.toStore, customerKey: nil, request).part
+                return RPCPart(part.number, part.etag, size: part.size)
             }
+            return .with { ($0.part, $0.appliedIndex) = (part, appliedIndex) }
         } catch { throw GRPCStatus(error) }
+    }
+
+    private func putPart(
+        _ number: UInt16, _ external: RPCExternalBody, _ request: ClientRequest
+    ) async throws(S3Error) -> RPCPart {
+        let content = try PutContent(external: external)
+        guard content.etag.partCount == 0 else { throw .invalid("the etag of a part cannot end in -N") }
+        return try await permitted(request) { request throws(S3Error) in
+            let upload = try request.uploadReference()
+            if request.dependsOnUpload { _ = try await objects.startedUpload(upload, request) }
+            try await engine.write(
+                PutPart(upload: upload, number: number, body: content.body, etag: content.etag, checksum: nil), for: request)
+            return RPCPart(number, content.etag, size: external.size)
+        }
+    }
+
+    /// The recorded reply does not describe the part, and another may have replaced it since, so this hashes the data again.
+    private func repeatedPart(
+        _ target: RPCUploadPartRequest.Target, _ body: UploadedBody<RPCUploadPartRequest>
+    ) async throws(S3Error) -> RPCPart {
+        let number = UInt16(clamping: target.number)
+        if target.hasExternal {
+            return RPCPart(number, try PutContent(external: target.external).etag, size: target.external.size)
+        }
+        while case .some = try await body.next() {}
+        guard let id = UploadID(text: target.upload.uploadID) else { throw .reusedRequestID }
+        var encryption: ObjectEncryption?
+        do throws(EngineError) {
+            let upload = MultipartUploadReference(
+                bucket: BucketReference(name: target.upload.bucket, requiredOwner: nil),
+                key: try ObjectKey(Array(target.upload.key.utf8)), uploadID: id)
+            encryption = try await engine.getMultipartUpload(upload, read: .eventual).protection?.encryption
+        } catch {
+            guard error.code == .noSuchUpload || error.code == .noSuchBucket else { throw S3Error(error) }
+        }
+        let md5 = EntityTag(md5: body.digests.md5)
+        let cipher = try await objects.cipher(for: encryption, customerKey: nil, isUpload: true)
+        return RPCPart(number, cipher?.etag(for: md5) ?? md5, size: body.byteCount)
     }
 
     func completeMultipartUpload(
         _ message: RPCCompleteMultipartUploadRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCPutObjectResponse> {
-        answer(
-            context,
-            UnaryCall(request: { caller throws(S3Error) in
-                try ClientRequest(.completeMultipartUpload, by: caller, of: message.upload).under(message.conditions)
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex) },
+            call: UnaryCall(request: { caller throws(S3Error) in
+                var request = ClientRequest(.completeMultipartUpload, by: caller, of: message.upload)
+                request.lease = message.lease
+                return try request.under(message.conditions)
             }) { request throws(S3Error) in
                 let numbers = 1...ClientRequest.partCountMax
                 guard numbers.contains(message.parts.count), message.parts.allSatisfy({ numbers.contains(Int($0.number)) })
@@ -84,9 +141,9 @@ extension MetadataService {
     func abortMultipartUpload(
         _ message: RPCAbortMultipartUploadRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCAbortMultipartUploadResponse> {
-        answer(
-            context,
-            UnaryCall(request: { ClientRequest(.abortMultipartUpload, by: $0, of: message.upload) }) {
+        once(
+            message, context, replay: { _ in .with { $0.appliedIndex = appliedIndex } },
+            call: UnaryCall(request: { ClientRequest(.abortMultipartUpload, by: $0, of: message.upload) }) {
                 request throws(S3Error) in
                 let upload = try request.uploadReference()
                 try await engine.write(AbortMultipartUpload(upload), for: request)

@@ -10,12 +10,13 @@ import SwiftProtobuf
 
 extension MetadataService {
     func putObject(_ message: RPCPutObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCPutObjectResponse> {
-        answer(
-            context,
-            UnaryCall(
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex) },
+            call: UnaryCall(
                 request: { caller throws(S3Error) in
                     var request = try ClientRequest(putting: message.object, by: caller)
-                    request.write = try WriteConsistency(message.consistency)
+                    try request.acknowledge(message.consistency)
                     return request
                 },
                 later: { request throws(S3Error) in
@@ -52,7 +53,7 @@ extension MetadataService {
                 later: { request throws(S3Error) in
                     let request = try await objects.lookingBack(request)
                     if message.withoutBody {
-                        return RPCGetObjectResponse(
+                        return try RPCGetObjectResponse(
                             try shown(try await objects.objectInfo(request), to: request), nil, request)
                     }
                     return try await objects.retryingLookup(request) { request throws(S3Error) in
@@ -68,7 +69,7 @@ extension MetadataService {
                                 return bytes
                             }
                         }
-                        return RPCGetObjectResponse(info, bytes, request)
+                        return try RPCGetObjectResponse(info, bytes, request)
                     }
                 },
                 atHand: { request throws(S3Error) in
@@ -84,7 +85,7 @@ extension MetadataService {
                     }
                     guard let (info, bytes) = found, bytes == nil || !info.isEncrypted else { return .later }
                     try access.check(info, for: request)
-                    return .now(RPCGetObjectResponse(try shown(info, to: request), bytes, request))
+                    return .now(try RPCGetObjectResponse(try shown(info, to: request), bytes, request))
                 }))
     }
 
@@ -97,7 +98,7 @@ extension MetadataService {
     }
 
     /// Without its tags, unless the caller may read those, too.
-    private func shown(_ object: ObjectInfo, to request: ClientRequest) throws(S3Error) -> ObjectInfo {
+    func shown(_ object: ObjectInfo, to request: ClientRequest) throws(S3Error) -> ObjectInfo {
         guard !object.attributes.tags.isEmpty, try !access.mayReadTags(of: request.key, object, by: request) else {
             return object
         }
@@ -107,9 +108,13 @@ extension MetadataService {
     }
 
     func deleteObject(_ message: RPCDeleteObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCDeleteObjectResponse> {
-        answer(
-            context,
-            UnaryCall(request: { caller throws(S3Error) in try ClientRequest(deleting: message, by: caller) }) {
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in
+                guard case .deleted(let result)? = replies.last else { throw S3Error.reusedRequestID }
+                return RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
+            },
+            call: UnaryCall(request: { caller throws(S3Error) in try ClientRequest(deleting: message, by: caller) }) {
                 request throws(S3Error) in
                 let target = try DeleteObject(request, conditions: request.writeConditions)
                 let result = try await engine.write(target, consistency: request.write, for: request)
@@ -118,9 +123,10 @@ extension MetadataService {
     }
 
     func renameObject(_ message: RPCRenameObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCRenameObjectResponse> {
-        answer(
-            context,
-            UnaryCall(
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in RPCRenameObjectResponse(try replies.putResult(), appliedIndex: appliedIndex) },
+            call: UnaryCall(
                 request: { caller throws(S3Error) in
                     guard !message.conditions.ifAbsent else { throw .invalid("if_absent is not valid for a rename source") }
                     _ = try message.conditions.checkedTags()
@@ -129,28 +135,26 @@ extension MetadataService {
                 },
                 later: { request throws(S3Error) in
                     var source = RenameSource(key: Array(message.key.utf8))
+                    if message.conditions.hasIfRevision { source.ifRevision = message.conditions.ifRevision }
                     if !message.conditions.ifMatch.isEmpty {
                         source.conditions = ReadConditions()
                         source.conditions?.ifMatch = ETagMatch.list(message.conditions.ifMatch, weak: false)
                     }
-                    let result = try await objects.rename(source, request)
-                    return .with {
-                        $0.versionID = result.versionID.text
-                        $0.etag = result.etag.unquoted
-                        $0.modifiedMs = result.lastModifiedMilliseconds
-                        $0.appliedIndex = appliedIndex
-                    }
+                    return RPCRenameObjectResponse(try await objects.rename(source, request), appliedIndex: appliedIndex)
                 }))
     }
 
     func renamePrefix(_ message: RPCRenamePrefixRequest, _ context: GRPCContext) -> GRPCReply<RPCRenamePrefixResponse> {
-        answer(
-            context,
-            UnaryCall(request: { caller throws(S3Error) in
+        once(
+            message, context,
+            replay: { replies in .with { ($0.count, $0.appliedIndex) = (UInt32(replies.count), appliedIndex) } },
+            call: UnaryCall(request: { caller throws(S3Error) in
                 ClientRequest(.listObjectsV2, by: caller, bucket: message.bucket, prefix: message.prefix)
             }) { request throws(S3Error) in
-                let count = try await objects.renamePrefix(
+                var count = try await objects.renamePrefix(
                     Array(message.prefix.utf8), to: Array(message.newPrefix.utf8), isExclusive: message.ifAbsent, request)
+                // A duplicate finds nothing left to rename, and so never reaches the log.
+                if count == 0 { count = try await recordedReplies(to: request.attempt)?.count ?? 0 }
                 return .with {
                     $0.count = UInt32(count)
                     $0.appliedIndex = appliedIndex
@@ -161,11 +165,16 @@ extension MetadataService {
     func setObjectTags(
         _ message: RPCSetObjectTagsRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCSetObjectTagsResponse> {
-        answer(
-            context,
-            UnaryCall(request: { ClientRequest(tagging: message, by: $0) }) { request throws(S3Error) in
-                try await objects.setTagging(try tagging(message, request), request)
-                return .with { $0.appliedIndex = appliedIndex }
+        once(
+            message, context,
+            replay: { replies throws(S3Error) in
+                let revision = try replies.putResult().revision
+                return .with { ($0.revision, $0.appliedIndex) = (revision, appliedIndex) }
+            },
+            call: UnaryCall(request: { caller throws(S3Error) in try ClientRequest(tagging: message, by: caller) }) {
+                request throws(S3Error) in
+                let revision = try await objects.setTagging(try tagging(message, request), request).revision
+                return .with { ($0.revision, $0.appliedIndex) = (revision, appliedIndex) }
             })
     }
 
@@ -178,14 +187,15 @@ extension MetadataService {
 
 extension RPCGetObjectResponse {
     /// - Parameter bytes: the body, or what describes one that is elsewhere.
-    init(_ info: ObjectInfo, _ bytes: ByteBuffer?, _ request: ClientRequest) {
+    init(_ info: ObjectInfo, _ bytes: ByteBuffer?, _ request: ClientRequest) throws(S3Error) {
         self.init()
         object = RPCObject(info, request)
         guard let bytes else { return }
-        if info.isExternal {
-            external = Data(bytes)
-        } else if bytes.readableBytes <= VersionBody.inlineByteCountMax {
-            data = Data(bytes)
+        let content = try RPCContent(info, bytes)
+        switch content.body {
+        case .data(let bytes)?: data = bytes
+        case .external(let description)?: external = description
+        case nil: externalParts = content.externalParts
         }
     }
 }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import MetadataState
 import NIOCore
@@ -12,19 +13,27 @@ struct PutContent: Sendable {
 
     /// - Throws: `EntityTooLarge`, `InvalidArgument`.
     init(_ message: RPCPutObjectRequest) throws(S3Error) {
-        guard case .external(let external)? = message.body else {
-            guard message.data.count <= VersionBody.inlineByteCountMax else {
-                throw .entityTooLarge(
-                    proposed: UInt64(message.data.count), byteCountMax: UInt64(VersionBody.inlineByteCountMax))
-            }
-            let bytes = ByteBuffer(bytes: message.data)
-            var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
-            hasher.update(bytes)
-            guard let etag = hasher.etag else { preconditionFailure("the hasher was made for the tag") }
-            (body, self.etag) = (.inline(bytes), etag)
-            checksum = hasher.objectChecksum
-            return
+        if case .external(let external)? = message.body {
+            self = try PutContent(external: external)
+        } else {
+            self = try PutContent(inline: message)
         }
+    }
+
+    private init(inline message: RPCPutObjectRequest) throws(S3Error) {
+        guard message.data.count <= VersionBody.inlineByteCountMax else {
+            throw .entityTooLarge(
+                proposed: UInt64(message.data.count), byteCountMax: UInt64(VersionBody.inlineByteCountMax))
+        }
+        let bytes = ByteBuffer(bytes: message.data)
+        var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
+        hasher.update(bytes)
+        guard let etag = hasher.etag else { preconditionFailure("the hasher was made for the tag") }
+        (body, self.etag) = (.inline(bytes), etag)
+        checksum = hasher.objectChecksum
+    }
+
+    init(external: RPCExternalBody) throws(S3Error) {
         guard (1...VersionBody.externalByteCountMax).contains(external.description_p.count) else {
             throw .invalid("the description of an external body must have 1 to \(VersionBody.externalByteCountMax) bytes")
         }
@@ -53,9 +62,27 @@ extension MetadataService {
     }
 
     func description(of object: RPCObjectToPut, _ request: ClientRequest) throws(S3Error) -> PutDescription {
-        try PutDescription(request, protection: ProtectionRequest(encryption: try objects.encryption(nil, for: request))) {
+        let protection = ProtectionRequest(
+            encryption: try objects.encryption(nil, for: request),
+            originalMilliseconds: try originalTime(object.modifiedMs, request))
+        return try PutDescription(request, protection: protection) {
             () throws(S3Error) in try StoredAttributes(object.attributes)
         }
+    }
+
+    /// A caller's clock may be this far ahead of ours. The state machine records such a time as the present.
+    private static var clockLeadMillisecondsMax: UInt64 { 5000 }
+
+    /// Checks `modified_ms`. An old date makes the object expire sooner, so it needs a permission of its own.
+    func originalTime(_ milliseconds: UInt64, _ request: ClientRequest) throws(S3Error) -> UInt64? {
+        if milliseconds == 0 { return nil }
+        guard try access.allows(.replicateObject, by: request) else {
+            throw .accessDenied("modified_ms requires the permission s3:ReplicateObject.")
+        }
+        guard milliseconds <= request.nowMilliseconds + Self.clockLeadMillisecondsMax else {
+            throw .invalid("modified_ms must not be in the future")
+        }
+        return milliseconds
     }
 
     /// What the call asks of the engine.
@@ -76,17 +103,19 @@ extension ClientRequest {
         if object.hasAttributes, try !StoredAttributes(unchecked: object.attributes).tags.isEmpty {
             objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
         }
+        lease = object.lease
         self = try under(object.conditions)
     }
 
     init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
         self = try under(message.conditions)
-        write = try WriteConsistency(message.consistency)
+        try acknowledge(message.consistency)
     }
 
-    init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) {
+    init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) throws(S3Error) {
         self.init(
             .putObjectTagging, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
+        self = try under(message.conditions)
     }
 }

@@ -1,7 +1,9 @@
 import Authorization
+import Encryption
 import Engines
 import GRPCServer
 import MetadataState
+import NIOCore
 import SharedOperations
 import SwiftProtobuf
 
@@ -10,7 +12,14 @@ extension MetadataService {
         .later { [self] in
             // Of the operation that is looked at.
             var place: Int?
-            do throws(S3Error) { return try await commit(message, by: try await newestCaller(context), &place) } catch {
+            do throws(S3Error) {
+                let made: Committed = try await once(message, context, replay: { (steps: [], replies: $0) }) {
+                    caller throws(S3Error) in
+                    try await commit(message, by: caller, &place)
+                }
+                place = nil
+                do throws(S3Error) { return try await response(to: message, made, context) } catch { throw error.afterWriting }
+            } catch {
                 throw GRPCStatus(error, operation: place)
             }
         }
@@ -18,7 +27,7 @@ extension MetadataService {
 
     private func commit(
         _ message: RPCCommitRequest, by caller: Caller, _ place: inout Int?
-    ) async throws(S3Error) -> RPCCommitResponse {
+    ) async throws(S3Error) -> Committed {
         guard message.operations.count <= MetadataOperation.batchCountMax else {
             throw .invalid("a transaction can have at most \(MetadataOperation.batchCountMax) operations")
         }
@@ -48,10 +57,10 @@ extension MetadataService {
 
     private func commit(
         _ steps: [Step], _ contents: [PutContent], _ place: inout Int?
-    ) async throws(S3Error) -> RPCCommitResponse {
+    ) async throws(S3Error) -> Committed {
         var contents = contents[...]
         var changes: [MetadataChange] = []
-        // Of each change: its operation, and whether that is the change itself, or what the right to it depends on.
+        // Of each change: its operation, and whether it only checks what the right to that depends on.
         var origins: [(place: Int, isGuard: Bool)] = []
         var written: Set<ObjectName> = []
         for (index, step) in steps.enumerated() {
@@ -66,26 +75,96 @@ extension MetadataService {
                 origins.append((index, true))
             }
             if step.changesObject { written.insert(name) }
+            if let check = try precedingCheck(of: step) {
+                changes.append(.checkObject(check))
+                origins.append((index, false))
+            }
             changes.append(try await change(step, &contents))
             origins.append((index, false))
         }
         place = nil
         let made = changes
         let outcome: TransactionOutcome
-        do throws(EngineError) { outcome = try await engine.commit(made) } catch { throw S3Error(error) }
+        do throws(EngineError) { outcome = try await engine.commitOnce(made) } catch { throw S3Error(error) }
         switch outcome {
         case .committed(let replies):
-            return .with {
-                let appliedIndex = appliedIndex
-                $0.appliedIndex = appliedIndex
-                $0.results = zip(origins, replies).filter { !$0.0.isGuard }
-                    .map { RPCCommitResponse.Result(steps[$0.0.place].operation, $0.1, appliedIndex: appliedIndex) }
-            }
+            return (
+                steps,
+                zip(made, replies).compactMap { change, reply -> MetadataReply? in
+                    if case .checkObject = change { nil } else { reply }
+                }
+            )
         case .refused(let change, let error):
             place = origins[change].place
             let request = steps[origins[change].place].request
             if origins[change].isGuard { throw .accessChanged }
-            throw access.hidingMissingKeys(S3Error(error, for: request), from: request)
+            throw access.disclosing(S3Error(error, for: request), to: request)
+        }
+    }
+
+    private func response(
+        to message: RPCCommitRequest, _ made: Committed, _ context: GRPCContext
+    ) async throws(S3Error) -> RPCCommitResponse {
+        var (response, replies) = (RPCCommitResponse(), made.replies[...])
+        response.appliedIndex = appliedIndex
+        response.results.reserveCapacity(message.operations.count)
+        for (index, operation) in message.operations.enumerated() {
+            var result = RPCCommitResponse.Result()
+            defer { response.results.append(result) }
+            if case .check? = operation.operation { continue }
+            switch (operation.operation, replies.popFirst()) {
+            case (.put?, .put(let put)?):
+                (result.put, result.revision) = (RPCPutObjectResponse(put, appliedIndex: response.appliedIndex), put.revision)
+            case (.setTags?, .put(let put)?), (.setAttributes?, .put(let put)?): result.revision = put.revision
+            case (.delete?, .deleted(let deleted)?):
+                result.delete = RPCDeleteObjectResponse(deleted, appliedIndex: response.appliedIndex)
+                result.revision = deleted.revision
+            case (.get?, .read(nil)?): result.get = RPCGetObjectResponse()
+            case (.get?, .read(let read?)?):
+                let step = made.steps.isEmpty ? try Step(operation, by: try caller(context)) : made.steps[index]
+                result.get = try await permitted(step.request) { request throws(S3Error) in try await object(read, request) }
+                result.revision = result.get.object.revision
+            default: throw .reusedRequestID
+            }
+        }
+        return response
+    }
+
+    private func object(_ read: ReadResult, _ request: ClientRequest) async throws(S3Error) -> RPCGetObjectResponse {
+        let found = try request.answering { () throws(EngineError) in try SmallObject(read) }
+        try access.check(found.info, for: request)
+        let encryption = found.info.protection?.encryption
+        // gRPC has no customer keys, and it is too late to refuse the transaction.
+        var bytes = encryption?.kind == .customer ? nil : found.bytes
+        if let sealed = bytes, let cipher = try await objects.cipher(for: encryption, customerKey: nil) {
+            bytes = try request.answering { () throws(EngineError) in try cipher.open(sealed, of: found.info) }
+        }
+        return try RPCGetObjectResponse(try shown(found.info, to: request), bytes, request)
+    }
+
+    /// The conditions of a step whose own change cannot have any.
+    private func precedingCheck(of step: Step) throws(S3Error) -> CheckObject? {
+        switch step.operation {
+        case .setTags: return try objects.taggingCheck(step.request)
+        // As with GetObject, a caller who may not list the key is denied if it is missing.
+        case .get where access.hidingMissingKeys(S3Error(EngineError(.noSuchKey)), from: step.request).code != "NoSuchKey":
+            return CheckObject(
+                bucket: try step.request.bucketReference(), key: try step.request.objectKey(),
+                conditions: WriteConditions(ifMatch: [.any]))
+        default: return nil
+        }
+    }
+
+    private func expectedETag(_ message: RPCSetAttributes, _ request: ClientRequest) async throws(S3Error) -> EntityTag {
+        if let etag = EntityTag(unquoted: message.etag) { return etag }
+        guard message.etag.isEmpty, message.conditions.hasIfRevision else {
+            throw .invalid("etag must be the object's ETag; it may be empty only with if_revision")
+        }
+        // If the object has another ETag by the time of the change, it has another revision too.
+        let target = try GetObject(request)
+        do throws(EngineError) { return try await engine.headObject(target).etag } catch {
+            guard error.code == .noSuchKey else { throw S3Error(error, for: request) }
+            return EntityTag(high: 0, low: 0)
         }
     }
 
@@ -103,11 +182,15 @@ extension MetadataService {
         var newTags: [ResourceTag]?
         if case .setTags(let message) = step.operation { newTags = message.tags.map(ResourceTag.init) }
         do throws(S3Error) {
-            return try CheckObject(try await objects.objectInfo(step.request, newTags: newTags), of: step.request)
+            let info = try await objects.objectInfo(step.request, newTags: newTags)
+            var check = try CheckObject(info, of: step.request)
+            // The revision also covers the owner and the access control list.
+            if case .get = step.operation { check.conditions.ifRevision = info.revision }
+            return check
         } catch {
             // What is not there can be asked for all the same, by whoever may know that.
             let error = access.hidingMissingKeys(error, from: step.request)
-            guard error.code == "NoSuchKey", case .check = step.operation else { throw error }
+            guard error.code == "NoSuchKey", !step.changesObject else { throw error }
             return CheckObject(
                 bucket: try step.request.bucketReference(), key: try step.request.objectKey(),
                 conditions: WriteConditions(ifNoneMatch: [.any]))
@@ -121,11 +204,15 @@ extension MetadataService {
         case .delete: return .deleteObject(try DeleteObject(request, conditions: request.writeConditions))
         case .setTags(let message): return .setObjectTagging(try tagging(message, request))
         case .setAttributes(let message):
-            guard let etag = EntityTag(unquoted: message.etag) else { throw .invalid("etag must be the object's ETag") }
+            let etag = try await expectedETag(message, request)
+            let conditions = try request.under(message.conditions).writeConditions()
             return .updateMetadata(
                 UpdateObjectMetadata(
                     bucket: try request.bucketReference(), key: try request.objectKey(), expectedETag: etag,
-                    attributes: try StoredAttributes(message.attributes), keepsTags: true, conditions: WriteConditions()))
+                    attributes: try StoredAttributes(message.attributes), keepsTags: true, conditions: conditions))
+        case .get(let message):
+            return .readObject(
+                ReadObject(bucket: try request.bucketReference(), key: try request.objectKey(), withBody: !message.withoutBody))
         case .check(let message):
             return .checkObject(
                 CheckObject(
@@ -135,6 +222,9 @@ extension MetadataService {
         }
     }
 }
+
+/// The replies to all changes but the checks. There are no steps if an earlier attempt made the transaction.
+private typealias Committed = (steps: [Step], replies: [MetadataReply])
 
 private struct ObjectName: Hashable {
     var bucket: String
@@ -152,7 +242,8 @@ private struct Step: Sendable {
         switch operation {
         case .put(let put): request = try ClientRequest(putting: put.object, by: caller)
         case .delete(let delete): request = try ClientRequest(deleting: delete, by: caller)
-        case .setTags(let tagging): request = ClientRequest(tagging: tagging, by: caller)
+        case .setTags(let tagging): request = try ClientRequest(tagging: tagging, by: caller)
+        case .get(let get): request = ClientRequest(.getObject, by: caller, bucket: get.bucket, key: get.key)
         case .setAttributes(let update):
             guard update.attributes.tags.isEmpty else {
                 throw .invalid("set_attributes does not change tags: use set_tags")
@@ -160,7 +251,7 @@ private struct Step: Sendable {
             // It takes the rights of a conditional put.
             let object = RPCObjectToPut.with {
                 ($0.bucket, $0.key, $0.attributes) = (update.bucket, update.key, update.attributes)
-                $0.conditions.ifMatch = [update.etag]
+                $0.conditions.ifMatch = update.etag.isEmpty ? update.conditions.ifMatch : [update.etag]
             }
             request = try ClientRequest(putting: object, by: caller)
         case .check(let check):
@@ -173,16 +264,10 @@ private struct Step: Sendable {
         }
     }
 
-    var changesObject: Bool { if case .check = operation { false } else { true } }
-}
-
-extension RPCCommitResponse.Result {
-    fileprivate init(_ operation: RPCOperation.OneOf_Operation, _ reply: MetadataReply, appliedIndex: UInt64) {
-        self.init()
-        switch (operation, reply) {
-        case (.put, .put(let result)): put = RPCPutObjectResponse(result, appliedIndex: appliedIndex)
-        case (.delete, .deleted(let result)): delete = RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
-        default: break
+    var changesObject: Bool {
+        switch operation {
+        case .check, .get: false
+        case .put, .delete, .setTags, .setAttributes: true
         }
     }
 }

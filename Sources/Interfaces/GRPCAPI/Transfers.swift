@@ -18,11 +18,18 @@ extension MetadataService {
             throw GRPCStatus(S3Error.invalid("the first message must contain the object"))
         }
         do throws(S3Error) {
-            var request = try ClientRequest(putting: object, by: try await newestCaller(context))
-            request.admit(try await access.decide(request))
-            let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
-            let (result, _) = try await objects.storeObject(body, request) { request throws(S3Error) in
-                try description(of: object, request)
+            let result = try await once(
+                RPCUploadObjectRequest.with { $0.object = object }, context,
+                replay: { replies throws(S3Error) in try replies.putResult() }
+            ) { caller throws(S3Error) in
+                var request = try ClientRequest(putting: object, by: caller)
+                request.admit(try await access.decide(request))
+                let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
+                do throws(S3Error) {
+                    return try await objects.storeObject(body.toStore, request) { request throws(S3Error) in
+                        try description(of: object, request)
+                    }.result
+                } catch { throw access.disclosing(error, to: request) }
             }
             return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
         } catch { throw GRPCStatus(error) }
@@ -32,11 +39,9 @@ extension MetadataService {
     /// - Parameter data: of a message; nil: it has something else.
     func body<Request>(
         _ messages: GRPCRequestReader<Request>, _ context: GRPCContext, _ data: @escaping @Sendable (Request) -> Data?
-    ) -> BodyToStore {
-        let eventLoop = context.peer.eventLoop
-        let stream = UploadedBody(
-            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: eventLoop)
-        return BodyToStore(.streamed(stream), on: eventLoop)
+    ) -> UploadedBody<Request> {
+        UploadedBody(
+            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: context.peer.eventLoop)
     }
 
     func downloadObject(
@@ -101,7 +106,7 @@ private struct Download<Body: ObjectBodyReader>: Sendable {
 }
 
 /// The data of an upload. It is hashed on the pool while the caller stores it, one job at a time.
-private struct UploadedBody<Request: Message>: S3BodyStream {
+struct UploadedBody<Request: Message>: S3BodyStream {
     struct State {
         var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
         var job: EventLoopFuture<ContentHasher>?
@@ -121,6 +126,9 @@ private struct UploadedBody<Request: Message>: S3BodyStream {
 
     var declaredByteCount: UInt64? { nil }
     var digests: S3BodyDigests { shared.state.withLock { $0.hasher.defaultDigests } }
+    /// Of what has been read so far.
+    var byteCount: UInt64 { shared.state.withLock { $0.byteCount } }
+    var toStore: BodyToStore { BodyToStore(.streamed(self), on: eventLoop) }
 
     func next() async throws(S3Error) -> ByteBuffer? {
         let message: Request?

@@ -20,6 +20,15 @@ struct UnaryCall<Response: Sendable>: Sendable {
     var later: @Sendable (ClientRequest) async throws(S3Error) -> Response
     /// Answers without a task, on the event loop.
     var atHand: @Sendable (ClientRequest) throws(S3Error) -> AtHand = { _ in .later }
+    /// May turn a failure into a response (`once`).
+    var recover: (@Sendable (S3Error) async throws(S3Error) -> Response)?
+}
+
+extension UnaryCall {
+    fileprivate func response(after error: S3Error) async throws(GRPCStatus) -> Response {
+        guard let recover else { throw GRPCStatus(error) }
+        do throws(S3Error) { return try await recover(error) } catch { throw GRPCStatus(error) }
+    }
 }
 
 extension MetadataService {
@@ -39,7 +48,7 @@ extension MetadataService {
         }
     }
 
-    private func answer<Response>(_ caller: Caller, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
+    func answer<Response>(_ caller: Caller, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
         var request: ClientRequest
         do throws(S3Error) { request = try call.request(caller) } catch { return .failed(GRPCStatus(error)) }
         guard let right = access.rightAtHand(of: request) else { return later(request, call) }
@@ -83,13 +92,17 @@ extension MetadataService {
             var request = request
             request.right = nil
             return later(request, call)
-        case .failure(let error): return .failed(GRPCStatus(access.hidingMissingKeys(error, from: request)))
+        case .failure(let error):
+            let error = access.disclosing(error, to: request)
+            return call.recover == nil ? .failed(GRPCStatus(error)) : .later { try await call.response(after: error) }
         }
     }
 
     private func later<Response>(_ request: ClientRequest, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
         .later { [self] in
-            do throws(S3Error) { return try await permitted(request, call.later) } catch { throw GRPCStatus(error) }
+            do throws(S3Error) { return try await permitted(request, call.later) } catch {
+                return try await call.response(after: error)
+            }
         }
     }
 
@@ -99,7 +112,7 @@ extension MetadataService {
     ) async throws(S3Error) -> Value {
         let request = request.right == nil ? try await access.admitted(request) : request
         do throws(S3Error) { return try await access.repeating(request, body) } catch {
-            throw access.hidingMissingKeys(error, from: request)
+            throw access.disclosing(error, to: request)
         }
     }
 }

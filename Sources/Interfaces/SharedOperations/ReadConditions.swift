@@ -66,6 +66,22 @@ extension WriteConditions {
 
 extension ClientRequest {
     package func writeConditions() throws(S3Error) -> WriteConditions {
-        try WriteConditions(match: ifMatch, noneMatch: ifNoneMatch)
+        var conditions = try WriteConditions(match: ifMatch, noneMatch: ifNoneMatch)
+        conditions.ifRevision = ifRevision
+        if lease != 0 { conditions.lease = identity.reference(toLease: lease) }
+        return conditions
+    }
+}
+
+extension ObjectInfo {
+    /// The error of a condition that has failed on this object, for a caller who may read it.
+    package func refusal(_ error: S3Error) -> S3Error {
+        // An object that a migration has not copied yet has no revision.
+        revision == 0 ? error : error.telling(revision: revision)
+    }
+
+    /// - Throws: `PreconditionFailed`.
+    package func require(revision expected: UInt64) throws(S3Error) {
+        guard expected == revision, expected != 0 else { throw refusal(.preconditionFailed(RevisionHeader.condition)) }
     }
 }

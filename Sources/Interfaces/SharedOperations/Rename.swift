@@ -31,7 +31,7 @@ extension ObjectOperations {
         _ rename: RenameObject, after checks: [MetadataChange], _ request: ClientRequest
     ) async throws(S3Error) -> PutObjectResult {
         let outcome = try await request.answering { () async throws(EngineError) in
-            try await engine.commit(checks + [.renameObject(rename)])
+            try await engine.commitOnce(checks + [.renameObject(rename)])
         }
         switch outcome {
         case .committed(let replies):
@@ -81,25 +81,30 @@ extension ObjectOperations {
         let (found, reading) = try await find(source, request, &rename.bucket)
         rename.source = try reading.objectKey()
         _ = try access.checked(ObjectProtection(encryption: found.protection?.encryption), for: request)
-        try source.conditions?.require(found, prefix: RenameSource.header + "-")
+        if let revision = source.ifRevision { try found.require(revision: revision) }
+        do throws(S3Error) { try source.conditions?.require(found, prefix: RenameSource.header + "-") } catch {
+            throw found.refusal(error)
+        }
         var checks: [MetadataChange] = []
         try await checkArrival(of: found, from: reading, at: request.key, request, &rename.bucket)
-        if request.isDecidedByPolicies || source.conditions != nil {
+        if request.isDecidedByPolicies || source.conditions != nil || source.ifRevision != nil {
             var check = try CheckObject(found, of: reading)
             check.bucket = rename.bucket
             check.conditions = WriteConditions(stillBeing: found)
+            check.conditions.ifRevision = source.ifRevision
             checks.append(.checkObject(check))
         }
         guard conditions.ifModifiedSince != nil || conditions.ifUnmodifiedSince != nil else {
             rename.conditions = try request.writeConditions()
             return checks
         }
+        rename.conditions.ifRevision = request.ifRevision
         guard let replaced = try await replacedObject(request) else {
             if conditions.ifMatch != nil { throw .preconditionFailed("If-Match") }
             if conditions.ifNoneMatch == nil, conditions.ifModifiedSince != nil {
                 throw .preconditionFailed("If-Modified-Since")
             }
-            rename.conditions = WriteConditions(ifNoneMatch: [.any])
+            rename.conditions.ifNoneMatch = [.any]
             return checks
         }
         try conditions.require(replaced, prefix: "")
@@ -130,7 +135,7 @@ extension ObjectOperations {
         throw absence ?? refusal ?? .internalError(because: "a rename has no source to try")
     }
 
-    /// An object takes its tags, storage class and access control list along. The caller must be allowed to put such an object at the new
+    /// An object takes its tags, storage class, lease and access control list along. The caller must be allowed to put such an object at the new
     /// key, whatever the request itself says of these.
     func checkArrival(
         of object: ObjectInfo, from reading: ClientRequest, at key: [UInt8], _ request: ClientRequest,
@@ -144,6 +149,7 @@ extension ObjectOperations {
         let isForAll = list.entries.contains { $0.grantee == .allUsers }
         let cannedName = isForAll ? "public-read" : list.isPublic ? "authenticated-read" : nil
         var arriving = request
+        arriving.lease = object.lease
         for grant in [ContextKey.Name.grantFullControl, .grantRead, .grantReadACP, .grantWrite, .grantWriteACP] {
             arriving.options[grant] = nil
         }
@@ -179,7 +185,7 @@ extension ObjectOperations {
         (part.operation, part.key, part.versionText) = (operation, key, nil)
         // A write sees those before it, whatever reads ask for.
         part.read.consistency = .linearizable
-        (part.ifMatch, part.ifNoneMatch, part.hasOtherPreconditions) = ([], [], false)
+        (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
         let right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
         guard right.documents == bucket.documents, right.access == nil || bucket.access == nil || right.access == bucket.access
         else { throw .accessChanged }
@@ -204,6 +210,7 @@ package struct RenameSource: Sendable, Equatable {
     /// The keys that the client may mean. The first that is there is meant.
     package var keys: [[UInt8]]
     package var conditions: ReadConditions?
+    package var ifRevision: UInt64?
 
     package init(key: [UInt8]) { keys = [key] }
 }

@@ -8,34 +8,44 @@ extension ObjectOperations {
             bucket: try request.bucketReference(), key: try request.objectKey(), versionID: try request.versionID(), tags: [])
     }
 
-    @discardableResult
-    package func setTagging(_ change: SetObjectTagging, _ request: ClientRequest) async throws(S3Error) -> (
-        id: ObjectVersionID, versioning: BucketVersioning
-    ) {
-        if request.right?.dependsOnObject == true {
-            let info = try await objectInfo(request, newTags: change.tags)
-            try await make(.setObjectTagging(change), ifStill: info, request)
-            return (info.versionID, info.bucketVersioning)
+    /// The conditions of a request that changes tags, as the check that precedes the change. Nil if it has none.
+    package func taggingCheck(_ request: ClientRequest) throws(S3Error) -> CheckObject? {
+        let conditions = try request.writeConditions()
+        if conditions.isEmpty { return nil }
+        guard request.versionText == nil else {
+            throw S3Error("InvalidArgument", .badRequest, "A change of tags cannot have both a condition and a version id.")
         }
-        let result = try await engine.write(change, for: request)
-        return (result.versionID, result.bucketVersioning)
+        return CheckObject(bucket: try request.bucketReference(), key: try request.objectKey(), conditions: conditions)
+    }
+
+    package func setTagging(_ change: SetObjectTagging, _ request: ClientRequest) async throws(S3Error) -> PutObjectResult {
+        let check = try taggingCheck(request)
+        let info = request.right?.dependsOnObject == true ? try await objectInfo(request, newTags: change.tags) : nil
+        return SetObjectTagging.unwrap(try await make(change.change, after: check, ifStill: info, request))
     }
 
     /// Makes a change that the object's tags allowed, if it has them still: its owner may have put another one in its place. While some
     /// members are of an older release, that is not looked at, as it was not in theirs.
     /// - Throws: `.accessChanged`, so that it is decided again.
-    package func make(_ change: MetadataChange, ifStill object: ObjectInfo, _ request: ClientRequest) async throws(S3Error) {
-        var changes = [change]
+    @discardableResult
+    package func make(
+        _ change: MetadataChange, after check: CheckObject? = nil, ifStill object: ObjectInfo?, _ request: ClientRequest
+    ) async throws(S3Error) -> MetadataReply {
+        let changes = check.map { [$0.change, change] } ?? [change]
+        var guards: [MetadataChange] = []
         // Older versions are not replaced.
-        if object.isLatest { changes = [.checkObject(try CheckObject(object, of: request)), change] }
+        if let object, object.isLatest { guards = [.checkObject(try CheckObject(object, of: request))] }
         let outcome = try await request.answering { () async throws(EngineError) in
-            do throws(EngineError) { return try await engine.commit(changes) } catch {
-                guard error == .olderMembers else { throw error }
-                return try await engine.commit([change])
+            do throws(EngineError) { return try await engine.commitOnce(guards + changes) } catch {
+                guard error == .olderMembers, check == nil, request.attempt == nil else { throw error }
+                guards = []
+                return try await engine.commit(changes)
             }
         }
-        guard case .refused(let place, let error) = outcome else { return }
-        throw place == 0 && changes.count > 1 ? .accessChanged : S3Error(error, for: request)
+        switch outcome {
+        case .committed(let replies): return replies[replies.count - 1]
+        case .refused(let place, let error): throw place < guards.count ? .accessChanged : S3Error(error, for: request)
+        }
     }
 }
 

@@ -4,6 +4,7 @@ extension S3Error {
     /// The engine's error as the answer to this request: the general mapping, and what only the request knows.
     package init(_ error: EngineError, for request: ClientRequest) {
         self.init(error, bucket: request.bucket, key: request.key)
+        undisclosedRevision = error.revision
         switch error.code {
         case .noSuchKey, .deleteMarker:
             if let marker = error.deleteMarker { headers.append(Detail("x-amz-version-id", marker.text)) }
@@ -17,6 +18,10 @@ extension S3Error {
         case .entityTooSmall:
             details.append(Detail("MinSizeAllowed", "5242880"))
         case .preconditionFailed:
+            if error.detail == RevisionHeader.condition {
+                details.append(Detail("Condition", error.detail))
+                break
+            }
             if !request.ifMatch.isEmpty { details.append(Detail("Condition", "If-Match")) }
             if !request.ifNoneMatch.isEmpty { details.append(Detail("Condition", "If-None-Match")) }
         case .noSuchBucket, .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty, .accessDenied, .accessChanged,

@@ -16,6 +16,8 @@ package struct S3Error: Error, Sendable, Equatable {
     package var headers: [Detail]
     /// The connection cannot be used any more (the request's body was not read to its end).
     package var closesConnection: Bool
+    /// Of the object on which a condition failed. The client sees it only through `AccessDecider.disclosing`.
+    var undisclosedRevision: UInt64?
 
     /// Errors that tell the client the same are equal, whatever their causes: requests are decided again by comparing with `.accessChanged`.
     package static func == (left: S3Error, right: S3Error) -> Bool {

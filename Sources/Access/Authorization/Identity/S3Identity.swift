@@ -31,7 +31,12 @@ package struct S3Identity: Sendable, Hashable {
     package var isRoot: Bool { if case nil = recorded { !isAnonymous } else { false } }
 
     /// For the change feed: the id of a user or a session, or the account's canonical id.
-    var actor: String { recorded?.caller.principal.userID ?? owner.canonicalID }
+    package var actor: String { recorded?.caller.principal.userID ?? owner.canonicalID }
+
+    /// A lease as this caller may use it. The root user may use all leases of its account.
+    package func reference(toLease id: UInt64) -> LeaseReference {
+        LeaseReference(id, account: owner.canonicalID, holder: isRoot ? "" : actor)
+    }
 
     /// As policies see the caller.
     package var principal: Principal {

@@ -35,12 +35,14 @@ extension ClientRequest {
             if enablesLock { needed += [.bucket(.putBucketObjectLockConfiguration), .bucket(.putBucketVersioning)] }
         }
         // The answer would tell something of an object that the caller may not read.
-        if operation.has(.comparesTag), !ifMatch.isEmpty || ifNoneMatch.contains(where: { $0 != "*" }) {
+        if operation.has(.comparesTag), ifRevision != nil || !ifMatch.isEmpty || ifNoneMatch.contains(where: { $0 != "*" }) {
             needed.append(.newObject(.getObject))
         }
         if operation == .renameObject, !ifMatch.isEmpty || hasOtherPreconditions {
             needed.append(.newObject(.getObject))
         }
+        // The end of the lease deletes the object.
+        if lease != 0, operation.has(.createsObject) { needed.append(.object(.deleteObject)) }
         if operation.describesObject, objectTags != nil { needed.append(.newObject(.putObjectTagging)) }
         if operation.has(.takesObjectACL), grantsToOthers { needed.append(.newObject(.putObjectAcl)) }
         if mentionsProtection, operation.has(.takesObjectACL) {

@@ -17,7 +17,7 @@ extension ClientRequest {
     }
 
     /// For the change feed. Nil: the root user of the bucket's owner has put an object, which is what it takes for granted.
-    private var cause: ChangeCause? {
+    package var cause: ChangeCause? {
         let means: ChangeCause.Means =
             switch operation {
             case .copyObject, .renameObject: .copy
@@ -25,8 +25,10 @@ extension ClientRequest {
             default: .put
             }
         let isOwner = right.map { $0.bucketOwner.canonicalID == identity.owner.canonicalID } ?? true
-        if means == .put, identity.isRoot, isOwner { return nil }
-        return ChangeCause(actor: identity.actor, means: means)
+        if means == .put, identity.isRoot, isOwner, attempt === nil { return nil }
+        var cause = ChangeCause(actor: identity.actor, means: means)
+        cause.request = attempt
+        return cause
     }
 
     /// A request without a right rests on owning the bucket.

@@ -30,6 +30,12 @@ package struct ClientRequest: Sendable {
     package var expectedOwner: String?
     /// Lists of entity tags that the object must have, or must not have.
     package var ifMatch: [String] = [], ifNoneMatch: [String] = []
+    /// Set if the client may repeat its write. Only one successful write of the engine may carry it.
+    package var attempt: RequestAttempt?
+    /// The lease to attach the new object to, or 0.
+    package var lease: UInt64 = 0
+    /// The revision that the object must have. 0: it must not exist.
+    package var ifRevision: UInt64?
     /// Whether it has any other precondition on the object, such as a date.
     package var hasOtherPreconditions = false
     /// Whether it gives others access to what it creates. Giving access to the bucket's owner needs no right of its own.

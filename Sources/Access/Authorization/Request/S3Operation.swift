@@ -25,6 +25,8 @@ package enum S3Operation: Sendable, CaseIterable {
     case renameObject
     case getObjectTagging, putObjectTagging, deleteObjectTagging
     case createMultipartUpload, uploadPart, uploadPartCopy, completeMultipartUpload, abortMultipartUpload, listParts
+    /// Only gRPC has these.
+    case listReleasedBodies, acknowledgeReleasedBodies
     /// Stands for every operation of a feature that no bucket has here. Its answer is fixed, and changes nothing.
     case absentFeature
     /// Stands for every other operation that this service does not have.
@@ -184,11 +186,11 @@ package enum S3Operation: Sendable, CaseIterable {
         case .putObjectTagging:
             Row(
                 "PutObjectTagging", .object(.put, "tagging"), .putObjectTagging, ofVersion: .putObjectVersionTagging,
-                body: .document, traits: .asksObject)
+                body: .document, traits: [.comparesTag, .asksObject])
         case .deleteObjectTagging:
             Row(
                 "DeleteObjectTagging", .object(.delete, "tagging"), .deleteObjectTagging,
-                ofVersion: .deleteObjectVersionTagging, body: .none, traits: .asksObject)
+                ofVersion: .deleteObjectVersionTagging, body: .none, traits: [.comparesTag, .asksObject])
         case .createMultipartUpload:
             Row("CreateMultipartUpload", .object(.post, "uploads"), .putObject, body: .none, traits: .takesObjectACL)
         case .uploadPart:
@@ -203,6 +205,8 @@ package enum S3Operation: Sendable, CaseIterable {
         case .abortMultipartUpload:
             Row("AbortMultipartUpload", .object(.delete, "uploadId"), .abortMultipartUpload, body: .none)
         case .listParts: Row("ListParts", .object(.get, "uploadId"), .listMultipartUploadParts, body: .none)
+        case .listReleasedBodies: Row("ListReleasedBodies", nil, .readReleasedBodies, body: .none)
+        case .acknowledgeReleasedBodies: Row("AcknowledgeReleasedBodies", nil, .acknowledgeReleasedBodies, body: .none)
         case .absentFeature: Row("AbsentFeature", nil, .listBucket, body: .document)
         case .notImplemented: Row("NotImplemented", nil, nil, body: .none)
         }
@@ -298,7 +302,7 @@ extension S3Operation {
         package static let takesObjectACL = Traits(rawValue: 1 << 0)
         /// Its headers may give an access control list to a bucket or to an existing object.
         package static let takesACL = Traits(rawValue: 1 << 1)
-        /// It may depend on the entity tag of the object that it replaces or deletes, or that a transaction checks.
+        /// It may depend on the entity tag or the revision of the object that it changes, or that a transaction checks.
         package static let comparesTag = Traits(rawValue: 1 << 2)
         /// It makes an object appear. The other operations that need `s3:PutObject` only prepare an upload.
         package static let createsObject = Traits(rawValue: 1 << 3)

@@ -48,7 +48,8 @@ extension BucketPolicy {
         }
         // A user may have been made on another node a moment ago.
         try await engine.awaitNewest()
-        if !engine.canStore(.widerPolicies), let feature = policy.newerThanVersion8 {
+        let wider = engine.canStore(.widerPolicies) ? nil : policy.newerThanVersion8
+        if !engine.canStore(.coordination), let feature = wider ?? policy.newerThanVersion10 {
             var refusal = S3Error(EngineError.olderMembers)
             refusal.message = IAMError.olderMembers(lack: feature).message
             throw refusal

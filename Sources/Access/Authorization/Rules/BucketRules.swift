@@ -102,8 +102,8 @@ extension BucketRules {
             return .dependsOnObject
         }
         guard outcome == .allowed else { return .refused }
-        guard needed.action == .listenBucketNotification else { return .admitted }
-        // Events show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of this action of MinIO's.
+        guard needed.action == .listenBucketNotification || needed.action == .readReleasedBodies else { return .admitted }
+        // Events and released bodies show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of them.
         let listing = request.listing(.listObjectsV2, prefix: request.options[.prefix])
         let ofListing = self.outcome(listing, .bucket(.listBucket), key: [], in: bucket, of: owner, object: nil)
         return ofListing == .explicitlyDenied ? .refused : .admitted

@@ -66,6 +66,9 @@ struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
     /// Gives up what the source has of a key: nothing, or an object without versions that the caller deletes.
     func forget(_ key: ObjectKey, by caller: BucketReference) async throws(EngineError) {
         guard try await note(key) == .untouched else { return }
+        // The request id belongs to the deletion that follows.
+        var caller = caller
+        caller.cause?.request = nil
         do {
             try await commit([.checkObject(CheckObject(bucket: caller, key: key))], moving: key, from: .untouched, to: .settled)
         } catch {

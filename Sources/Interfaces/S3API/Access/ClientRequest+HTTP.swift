@@ -18,14 +18,17 @@ extension ClientRequest {
         ("x-amz-server-side-encryption-customer-algorithm", .serverSideEncryptionCustomerAlgorithm),
     ]
 
+    /// S3 defines no such conditions for a change of tags.
+    private var ignoresETags: Bool { operation == .putObjectTagging || operation == .deleteObjectTagging }
+
     mutating func add(_ headers: HTTPHeaders) {
         for (name, value) in headers {
             // The length rules most headers out.
             switch name.utf8.count {
             case 7 where ASCIICase.equal(name, "referer"): add(.referer, value)
-            case 8 where ASCIICase.equal(name, "if-match"): ifMatch.append(value)
+            case 8 where ASCIICase.equal(name, "if-match"): if !ignoresETags { ifMatch.append(value) }
             case 10 where ASCIICase.equal(name, "user-agent"): origin.userAgent = origin.userAgent ?? value
-            case 13 where ASCIICase.equal(name, "if-none-match"): ifNoneMatch.append(value)
+            case 13 where ASCIICase.equal(name, "if-none-match"): if !ignoresETags { ifNoneMatch.append(value) }
             case 13 where ASCIICase.equal(name, "x-amz-tagging"):
                 guard objectTags == nil, operation.describesObject else { break }
                 // A copy that keeps its source's tags ignores the header.

@@ -23,6 +23,9 @@ extension AdmittedRequest {
         let policy = try form["policy"].map { base64 throws(S3Error) in try FormPolicy(base64: base64) }
         try policy?.check(form, bucket: target.bucket, nowMilliseconds: now)
 
+        guard form[RevisionHeader.condition] == nil, !request.headers.contains(name: RevisionHeader.condition) else {
+            throw .invalidRequest("PostObject does not support \(RevisionHeader.condition).")
+        }
         var headers = try form.headers()
         try S3HeaderPolicy.check(headers)
         S3HeaderPolicy.removeTransferCoding(from: &headers)

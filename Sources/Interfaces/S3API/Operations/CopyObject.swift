@@ -136,6 +136,7 @@ extension S3Operations {
     private static func answer(_ result: PutObjectResult, source: ObjectInfo) -> HTTPResponse {
         var headers = HTTPResponseHeaders.xml
         headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.add(revision: result.revision)
         headers.addCopySource(source)
         var document = XMLWriter(root: "CopyObjectResult")
         document.element("LastModified", milliseconds: result.lastModifiedMilliseconds)

@@ -9,11 +9,13 @@ extension S3Operations {
     package func deleteObject(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         var target = try DeleteObject(request.facts) { () throws(S3Error) in try WriteConditions(deleteHeaders: request.headers)
         }
+        target.conditions.ifRevision = request.facts.ifRevision
         if target.versionID != nil { target.release = try governanceBypass(request.headers, by: request.facts) }
         let result = try await engine.write(target, consistency: request.facts.write, for: request.facts)
         var headers = HTTPResponseHeaders()
         if result.isDeleteMarker { headers.add(name: "x-amz-delete-marker", value: "true") }
         headers.add("x-amz-version-id", ifPresent: result.versionID?.text)
+        headers.add(revision: result.revision)
         return HTTPResponse(status: .noContent, headers: headers)
     }
 }

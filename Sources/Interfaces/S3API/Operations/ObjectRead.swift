@@ -12,6 +12,7 @@ package final class ObjectRead: Sendable {
     private let headers: HTTPHeaders
     private let query: S3Query
     private let partNumber: UInt16?
+    private let ifRevision: UInt64?
 
     /// As `target`, in a state as new as the options ask for.
     func target(_ options: ReadOptions) -> GetObject {
@@ -31,6 +32,7 @@ package final class ObjectRead: Sendable {
     package init(_ request: borrowing S3Request) throws(S3Error) {
         target = try GetObject(request.facts)
         partNumber = try request.partNumber()
+        ifRevision = request.facts.ifRevision
         headers = request.headers
         query = request.query
         if partNumber != nil, headers.contains(name: "range") {
@@ -40,11 +42,12 @@ package final class ObjectRead: Sendable {
 
     /// - Throws: `PreconditionFailed`, `InvalidRange`, `InvalidPartNumber`, `InvalidArgument` (a `response-*` value).
     package func plan(_ info: ObjectInfo) throws(S3Error) -> Plan {
+        if let ifRevision { try info.require(revision: ifRevision) }
         // Most reads have none.
         let conditions = headers.contains { ASCIICase.hasPrefix($0.name, "if-") } ? ReadConditions(headers) : ReadConditions()
         switch conditions.evaluate(etag: info.etag, lastModifiedMilliseconds: info.lastModifiedMilliseconds) {
         case .proceed: break
-        case .failed(let condition): throw .preconditionFailed(condition)
+        case .failed(let condition): throw info.refusal(.preconditionFailed(condition))
         case .notModified:
             var response = HTTPResponseHeaders()
             response.addValidators(info)

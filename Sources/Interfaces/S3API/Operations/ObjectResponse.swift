@@ -11,6 +11,8 @@ extension HTTPResponseHeaders {
         add(info.etag)
         add(lastModifiedMilliseconds: info.lastModifiedMilliseconds)
         addVersion(info.versionID, info.bucketVersioning)
+        add(revision: info.revision)
+        if info.isExternal { add(name: "x-rustfs-external", value: "true") }
         let attributes = info.attributes
         add(name: "Content-Type", value: attributes.contentType ?? "binary/octet-stream")
         add("Cache-Control", ifPresent: attributes.cacheControl)
@@ -46,8 +48,14 @@ extension HTTPResponseHeaders {
         add(info.etag)
         add(lastModifiedMilliseconds: info.lastModifiedMilliseconds)
         addVersion(info.versionID, info.bucketVersioning)
+        add(revision: info.revision)
         add("Cache-Control", ifPresent: info.attributes.cacheControl)
         add("Expires", ifPresent: info.attributes.expires)
+    }
+
+    /// Adds nothing for 0, which stands for a revision that is not known, or for a deletion that changed nothing.
+    mutating func add(revision: UInt64) {
+        if revision != 0 { add(name: RevisionHeader.current, byteCountMax: 20) { $0.append(revision) } }
     }
 
     /// `x-amz-version-id` where the bucket has ever been versioned.
@@ -77,6 +85,7 @@ extension HTTPResponseHeaders {
         self.init()
         add(result.etag)
         addVersion(result.versionID, result.bucketVersioning)
+        add(revision: result.revision)
         addChecksum(result.checksum, partCount: Int(result.etag.partCount))
     }
 }

@@ -10,6 +10,7 @@ extension S3Operations {
         let info = try await objects.objectInfo(request.facts)
         var headers = HTTPResponseHeaders.xml
         headers.addVersion(info.versionID, info.bucketVersioning)
+        headers.add(revision: info.revision)
         return HTTPResponse(info.attributes.tags, headers: headers)
     }
 
@@ -26,9 +27,10 @@ extension S3Operations {
     }
 
     private func setTagging(_ change: SetObjectTagging, _ request: S3Request) async throws(S3Error) -> HTTPResponseHeaders {
-        let version = try await objects.setTagging(change, request.facts)
+        let result = try await objects.setTagging(change, request.facts)
         var headers = HTTPResponseHeaders()
-        headers.addVersion(version.id, version.versioning)
+        headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.add(revision: result.revision)
         return headers
     }
 

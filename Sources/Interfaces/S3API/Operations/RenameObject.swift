@@ -19,6 +19,7 @@ extension S3Operations {
         }
         var headers = HTTPResponseHeaders()
         headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.add(revision: result.revision)
         return HTTPResponse(status: .ok, headers: headers)
     }
 }
@@ -59,6 +60,7 @@ extension IdempotencyToken {
         // Two that differ only in how they are written are two.
         let parameters = request.headers.filter { field in
             ASCIICase.hasPrefix(field.name, RenameSource.header) || ASCIICase.hasPrefix(field.name, "if-")
+                || ASCIICase.equal(field.name, "x-rustfs-if-revision")
         }.map { "\($0.name.lowercased()):\($0.value)" }.sorted().joined(separator: "\n")
         self.init(high: id[0], low: id[1], parameters: Self.words(SHA256.hash(data: Array(parameters.utf8)))[0])
     }

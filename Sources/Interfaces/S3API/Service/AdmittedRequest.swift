@@ -44,7 +44,12 @@ package struct AdmittedRequest: Sendable {
         var plan = try BodyPlan(
             operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
             limits: configuration.limits)
-        if !target.query.items.isEmpty { plan.dropChecksumOfNothing(in: target.query) }
+        if !target.query.items.isEmpty {
+            plan.dropChecksumOfNothing(in: target.query)
+            if target.query.contains(RevisionHeader.condition) {
+                throw .invalidRequest("\(RevisionHeader.condition) must be a header, not a query parameter.")
+            }
+        }
         self.plan = plan
         S3HeaderPolicy.removeTransferCoding(from: &sent.rest)
         self.request = S3Request(
@@ -58,5 +63,13 @@ package struct AdmittedRequest: Sendable {
         self.request.facts.origin.contentHash = ContentHash(signature.payloadHash)
         self.request.missingName = routed.missingName
         self.request.facts.moment = try self.request.facts.checkedMoment(consistency.moment, operationName: routed.missingName)
+        if let revision = consistency.ifRevision {
+            switch operation {
+            case .getObject, .headObject, .putObject, .copyObject, .completeMultipartUpload, .deleteObject, .renameObject,
+                .putObjectTagging, .deleteObjectTagging:
+                self.request.facts.ifRevision = revision
+            default: throw .invalidRequest("\(self.request.operationName) does not support \(RevisionHeader.condition).")
+            }
+        }
     }
 }

@@ -16,6 +16,7 @@ struct S3Consistency {
     var write = WriteConsistency.strong
     /// Nil: the newest state.
     var moment: Moment?
+    var ifRevision: UInt64?
 
     /// - Parameter consistency: of reads that name none.
     /// - Throws: `InvalidArgument` for a value that is none of these.
@@ -29,6 +30,13 @@ struct S3Consistency {
                 throw .invalidArgument(
                     "The value must be a time such as 2026-12-24T18:00:00Z, or a log index.", name: Self.momentHeader,
                     value: value)
+            }
+        }
+        if let value = headers.first(name: RevisionHeader.condition) {
+            ifRevision = UInt64(value)
+            guard ifRevision != nil else {
+                throw .invalidArgument(
+                    "The value must be a revision, or 0 for no object.", name: RevisionHeader.condition, value: value)
             }
         }
         // What costs others something is for those who are known.

@@ -196,7 +196,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func reply(_ error: S3Error, in exchange: S3Exchange) -> HTTPReply {
         guard error == .accessChanged else {
             return .now(
-                response(.failure(operations.access.hidingMissingKeys(error, from: exchange.request.facts)), exchange.call))
+                response(.failure(operations.access.disclosing(error, to: exchange.request.facts)), exchange.call))
         }
         return .later(holding: exchange.request.heldByteCount) { [self] in
             await response(exchange.call) { () async throws(S3Error) in try await retry(exchange.request, after: error) }
@@ -213,13 +213,15 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func retry(_ request: S3Request, after error: S3Error) async throws(S3Error) -> HTTPResponse {
         // Of a body that was read from the client there is nothing left.
         guard error == .accessChanged, case .collected = request.body else {
-            throw operations.access.hidingMissingKeys(error, from: request.facts)
+            throw operations.access.disclosing(error, to: request.facts)
         }
         var request = request
         request.facts.admit(try await operations.access.right(of: request.facts))
         // What the operation decides itself, it decides by the same policies.
         request.facts = try operations.access.renewed(request.facts)
-        return try await operations.perform(request)
+        do throws(S3Error) { return try await operations.perform(request) } catch {
+            throw operations.access.disclosing(error, to: request.facts)
+        }
     }
 
     private func response(

@@ -1,0 +1,167 @@
+import Authorization
+import Crypto
+import Engines
+import GRPCServer
+import MetadataState
+import NIOHPACK
+import SwiftProtobuf
+
+/// Makes a write with a request id take effect once, at whichever nodes its client retries it. See `RequestRecord`.
+extension MetadataService {
+    /// Authenticates the caller and makes the write, unless an earlier attempt has made it.
+    /// - Parameters:
+    ///   - message: the request, or the first message of a stream.
+    ///   - replay: rebuilds the response from the replies to the earlier attempt.
+    ///   - write: must give `Caller.cause` to exactly one write of the engine. A `ClientRequest` does that by itself.
+    func once<Response>(
+        _ message: some Message, _ context: GRPCContext, replay: ([MetadataReply]) async throws(S3Error) -> Response,
+        _ write: (Caller) async throws(S3Error) -> Response
+    ) async throws(S3Error) -> Response {
+        guard let id = try RequestID(context) else { return try await write(try await newestCaller(context)) }
+        var caller: Caller
+        var replies: [MetadataReply]?
+        do throws(S3Error) {
+            caller = try await newestCaller(context)
+            let attempt = try id.attempt(at: message, by: caller)
+            caller.attempt = attempt
+            do throws(EngineError) { try await coordinator.engine.requireCoordination() } catch { throw S3Error(error) }
+            if id.number > 0 {
+                do throws(EngineError) { try await engine.write(FenceRequest(attempt: attempt)) } catch { throw S3Error(error) }
+                replies = try await recordedReplies(to: attempt)
+            }
+        } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
+        if let replies { return try await replay(replies) }
+        do throws(S3Error) { return try await write(caller) } catch {
+            return try await replay(try await recordedReplies(to: caller.attempt, after: error))
+        }
+    }
+
+    /// As the other, for a unary call. A first attempt takes the same path as a call without an id.
+    func once<Response>(
+        _ message: some Message, _ context: GRPCContext,
+        replay: @escaping @Sendable ([MetadataReply]) throws(S3Error) -> Response, call: UnaryCall<Response>
+    ) -> GRPCReply<Response> {
+        do throws(S3Error) {
+            guard let id = try RequestID(context) else { return answer(context, call) }
+            if id.number == 0, engine.canStore(.coordination), var caller = try? caller(context) {
+                let attempt = try id.attempt(at: message, by: caller)
+                var call = call
+                caller.attempt = attempt
+                call.recover = { error throws(S3Error) in try replay(try await recordedReplies(to: attempt, after: error)) }
+                return answer(caller, call)
+            }
+        } catch { return .failed(GRPCStatus(error)) }
+        return .later { [self] in
+            do throws(S3Error) {
+                return try await once(message, context, replay: replay) { caller throws(S3Error) in
+                    try await permitted(try call.request(caller), call.later)
+                }
+            } catch { throw GRPCStatus(error) }
+        }
+    }
+
+    /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.
+    /// - Throws: the error, unless the request is a duplicate.
+    private func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
+        guard !error.isOutcomeUnknown, let replies = try await recordedReplies(to: attempt) else { throw error }
+        return replies
+    }
+
+    /// Nil: no attempt had succeeded in the state that this node has just read or written.
+    func recordedReplies(to attempt: RequestAttempt?) async throws(S3Error) -> [MetadataReply]? {
+        guard let token = attempt?.token else { return nil }
+        do throws(EngineError) {
+            // Failed conditions are common, and should not cost a round trip to the leader.
+            let isKnown = try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
+                try reader.metadata.request(token) != nil
+            }
+            return isKnown ? try await coordinator.replies(to: token) : nil
+        } catch {
+            throw error.code == .idempotencyMismatch ? S3Error.reusedRequestID : S3Error(error).doubtingEarlierAttempts
+        }
+    }
+}
+
+private struct RequestID {
+    private static var byteCountMax: Int { 128 }
+
+    let text: String
+    /// Of the attempt.
+    let number: UInt64
+
+    init?(_ context: GRPCContext) throws(S3Error) {
+        let attempt = context.headers.first(name: "x-rustfs-attempt")
+        guard let text = context.headers.first(name: "x-rustfs-request-id") else {
+            if attempt == nil { return nil }
+            throw .invalid("x-rustfs-attempt requires x-rustfs-request-id")
+        }
+        guard (1...Self.byteCountMax).contains(text.utf8.count) else {
+            throw .invalid("x-rustfs-request-id must have 1 to \(Self.byteCountMax) bytes")
+        }
+        guard let number = UInt64(attempt ?? "0") else { throw .invalid("x-rustfs-attempt must be a number, starting at 0") }
+        (self.text, self.number) = (text, number)
+    }
+
+    func attempt(at message: some Message, by caller: Caller) throws(S3Error) -> RequestAttempt {
+        var options = BinaryEncodingOptions()
+        options.useDeterministicOrdering = true
+        guard let bytes: [UInt8] = try? message.serializedBytes(options: options) else {
+            throw .internalError(because: "a request cannot be encoded again")
+        }
+        let id = Self.hash(Array("\(caller.identity.owner.canonicalID)\0\(caller.identity.actor)\0\(text)".utf8))
+        // Each method has a message type of its own.
+        let parameters = Self.hash(Array(type(of: message).protoMessageName.utf8) + [0] + bytes)
+        return RequestAttempt(IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number)
+    }
+
+    private static func hash(_ bytes: [UInt8]) -> (high: UInt64, low: UInt64) {
+        // A digest has 32 bytes.
+        unsafe SHA256.hash(data: bytes).withUnsafeBytes {
+            unsafe (
+                $0.loadUnaligned(as: UInt64.self).bigEndian, $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self).bigEndian
+            )
+        }
+    }
+}
+
+extension Caller {
+    /// For a write that is not made from a `ClientRequest`.
+    var cause: ChangeCause {
+        var cause = ChangeCause(actor: identity.actor)
+        cause.request = attempt
+        return cause
+    }
+}
+
+extension S3Error {
+    static var reusedRequestID: S3Error {
+        S3Error("IdempotencyParameterMismatch", .badRequest, "The request id was already used for a different request.")
+    }
+
+    /// The write has been made, so its client must not take this for a refusal.
+    var afterWriting: S3Error { doubting("The write took effect, but its response cannot be built.") }
+
+    fileprivate var doubtingEarlierAttempts: S3Error {
+        if code == Self.reusedRequestID.code { return .reusedRequestID }
+        return status.code >= 500 && !isOutcomeUnknown ? doubting("An earlier attempt may have taken effect.") : self
+    }
+
+    private func doubting(_ remark: String) -> S3Error {
+        var error = self
+        (error.isOutcomeUnknown, error.message) = (true, "\(remark) \(message)")
+        return error
+    }
+}
+
+/// Unlike `WriteRequest.unwrap`, these do not trap, because only a hash ties recorded replies to their request.
+extension [MetadataReply] {
+    func putResult() throws(S3Error) -> PutObjectResult {
+        guard case .put(let result)? = last else { throw .reusedRequestID }
+        return result
+    }
+
+    func number() throws(S3Error) -> UInt64 {
+        guard case .number(let number)? = last else { throw .reusedRequestID }
+        return number
+    }
+}
