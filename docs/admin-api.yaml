@@ -270,6 +270,47 @@ paths:
       responses:
         "200": { description: The quota after the change, content: { application/json: { schema: { $ref: "#/components/schemas/Quota" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /leases:
+    get:
+      summary: List the leases of all accounts, oldest first
+      parameters:
+        - { name: after, in: query, description: The `next` value from the previous response., schema: { type: integer } }
+      responses:
+        "200": { description: At most 1000 leases, content: { application/json: { schema: { $ref: "#/components/schemas/Leases" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /leases/{id}:
+    get:
+      summary: Get a lease without renewing it
+      parameters:
+        - { name: id, in: path, required: true, description: The id of the lease., schema: { type: integer } }
+      responses:
+        "200": { description: The lease with all its objects, content: { application/json: { schema: { $ref: "#/components/schemas/Lease" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      summary: Revoke a lease and delete its objects
+      parameters:
+        - { name: id, in: path, required: true, description: The id of the lease., schema: { type: integer } }
+      responses:
+        "200": { description: The number of deleted objects, content: { application/json: { schema: { $ref: "#/components/schemas/Removed" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /released:
+    get:
+      summary: List the queues of released external bodies
+      responses:
+        "200": { description: The queues that are not empty, content: { application/json: { schema: { $ref: "#/components/schemas/Released" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /released/discard:
+    post:
+      summary: Discard entries of a queue that no program will read
+      description: |
+        The external store is never told to free these bodies. Each request removes up to 1,000 entries, so repeat it until
+        `removed` is 0. A request is safe to retry. It fails with `Busy` during the census.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Discard" } } }
+      responses:
+        "200": { description: The number of discarded entries, content: { application/json: { schema: { $ref: "#/components/schemas/Removed" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /lifecycle:
     get:
       summary: Get the progress of lifecycle rules as this node sees it
@@ -510,6 +551,75 @@ components:
       additionalProperties: false
       properties:
         quotas: { type: array, items: { $ref: "#/components/schemas/Quota" } }
+    Coordination:
+      type: object
+      required: [leases, expired_leases, released_bodies, census_running]
+      additionalProperties: false
+      properties:
+        leases: { type: integer }
+        expired_leases: { type: integer }
+        released_bodies: { type: integer, description: "The total length of all queues." }
+        census_running: { type: boolean, description: "External bodies from before an upgrade are being counted. Queues deliver nothing until then." }
+    Lease:
+      type: object
+      required: [id, account, holder, ttl_ms, remaining_ms, object_count, objects]
+      additionalProperties: false
+      properties:
+        id: { type: integer }
+        account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
+        holder: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
+        ttl_ms: { type: integer }
+        remaining_ms: { type: integer }
+        object_count: { type: integer }
+        objects: { type: array, items: { $ref: "#/components/schemas/LeasedObject" }, description: "A list of leases includes only the first object of each." }
+    LeasedObject:
+      type: object
+      required: [bucket, key, revision]
+      additionalProperties: false
+      properties:
+        bucket: { type: string }
+        key: { type: string }
+        revision: { type: integer }
+    Leases:
+      type: object
+      required: [leases]
+      additionalProperties: false
+      properties:
+        leases: { type: array, items: { $ref: "#/components/schemas/Lease" } }
+        next: { type: integer, description: "Present if there may be more leases." }
+    Released:
+      type: object
+      required: [queues, revision, census_running]
+      additionalProperties: false
+      properties:
+        queues: { type: array, items: { $ref: "#/components/schemas/ReleaseQueue" } }
+        revision: { type: integer, description: "The cluster's revision when the queues were read." }
+        census_running: { type: boolean, description: "External bodies from before an upgrade are being counted. Queues deliver nothing until then." }
+    ReleaseQueue:
+      type: object
+      required: [bucket, account, account_id, length, bucket_deleted]
+      additionalProperties: false
+      properties:
+        bucket: { type: string }
+        account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
+        account_id: { type: string, description: "The canonical id." }
+        length: { type: integer }
+        bucket_deleted: { type: boolean, description: "The account no longer has a bucket with this name." }
+        oldest_age_seconds: { type: integer, description: "Absent during the census." }
+    Discard:
+      type: object
+      required: [bucket, account_id, revision]
+      additionalProperties: false
+      properties:
+        bucket: { type: string }
+        account_id: { type: string, description: "The canonical id." }
+        revision: { type: integer, description: "The revision from GET /released. Bodies released after it are kept." }
+    Removed:
+      type: object
+      required: [removed]
+      additionalProperties: false
+      properties:
+        removed: { type: integer }
     Quota:
       type: object
       description: The use is present as long as there is a limit.
@@ -777,6 +887,7 @@ components:
             - NoLeader
             - NoSuchAccount
             - NoSuchBucket
+            - NoSuchLease
             - NoSuchLifecycleRule
             - NoSuchNode
             - NodeStopped
@@ -840,6 +951,7 @@ components:
                   properties:
                     key: { type: string }
                     value: { type: string }
+              revision: { type: integer, description: Absent for changes to buckets and for changes from before cluster version 11. }
               actor: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
         position: { type: string, description: All changes up to this position have been reported. }
     Lag:
@@ -899,6 +1011,7 @@ components:
         snapshot_export: { $ref: "#/components/schemas/SnapshotExport" }
         restore: { $ref: "#/components/schemas/Restore" }
         lifecycle: { $ref: "#/components/schemas/Lifecycle" }
+        coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
         program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }

@@ -18,6 +18,8 @@ struct CredentialTests {
         (.GET, "/quotas", nil), (.POST, "/quotas", "{}"), (.GET, "/lifecycle", nil), (.POST, "/lifecycle/pause", "{}"),
         (.POST, "/lifecycle/resume", "{}"), (.POST, "/lifecycle/confirm-clock", "{}"), (.POST, "/lifecycle/preview", "{}"),
         (.GET, "/encryption", nil), (.GET, "/encryption/usage", nil), (.POST, "/encryption/rewrap", "{}"),
+        (.GET, "/leases", nil), (.GET, "/leases/3", nil), (.DELETE, "/leases/3", nil), (.GET, "/released", nil),
+        (.POST, "/released/discard", "{}"),
     ]
 
     @Test("No operation is carried out for nobody, and each try is in the log", arguments: operations)

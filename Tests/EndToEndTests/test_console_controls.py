@@ -11,6 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 from playwright.sync_api import expect
 from support.clients import REGION, make_client, make_user
+from support.rpc import Store
 from support.server import USERS, Server, write_configuration
 from test_console import browser, console  # noqa: F401
 
@@ -208,3 +209,36 @@ def test_a_user_is_disabled_and_enabled_without_old_sessions(console, node):
     by_key.list_buckets()
     with pytest.raises(ClientError, match="AccessDenied"):
         by_session.list_buckets()
+
+
+def test_external_objects_are_explained_and_a_lease_is_revoked(console, node, s3):
+    store = Store(node.grpc_address)
+
+    def put(description):
+        store.PutObject(object={"bucket": "far", "key": "k"}, external={"description": description, "size": 9, "etag": "ab" * 16})
+
+    s3.create_bucket(Bucket="far")
+    put(b"released")
+    put(b"old")
+    s3.put_bucket_versioning(Bucket="far", VersioningConfiguration={"Status": "Enabled"})
+    put(b"current")
+    store.PutObject(object={"bucket": "far", "key": "lock", "lease": store.GrantLease(ttl_ms=3_600_000).lease}, data=b"")
+    console.sign_in(node, page="object?bucket=far&key=k")
+    console.sees("use the program that wrote it", console.card("Preview"))
+    console.sees(str(store.GetObject(bucket="far", key="k").object.revision), console.card("Details"))
+    for name in ("Download", "Share"):
+        expect(console.page.get_by_role("button", name=name)).to_have_count(0)
+    for name in ("Compare", "Restore"):
+        console.press(name)
+        console.sees("use the program that wrote it", console.dialog)
+        console.answer("Close")
+    console.follow("Operations", "Released bodies")
+    expect(console.row("far").locator("td").nth(2)).to_have_text("1")
+    console.follow("Leases")
+    console.inspect("leases")
+    console.press("1 object")
+    console.sees("far/lock", console.dialog)
+    console.answer("Close")
+    console.press("Revoke")
+    console.answer("Revoke")
+    console.sees("There are no leases.")

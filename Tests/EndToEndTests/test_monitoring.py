@@ -11,6 +11,7 @@ import yaml
 
 from support.admin import ask
 from support.cluster import ROOT, Cluster, free_ports, wait_until
+from support.rpc import Store
 
 RULES = ROOT / "ops" / "prometheus" / "rules.yaml"
 DASHBOARD = ROOT / "ops" / "grafana" / "dashboard.json"
@@ -24,6 +25,11 @@ def cluster(workspace):
     client = instance.nodes[0].client()
     assert client.request("PUT", f"/{BUCKET}").status == 200
     assert ask(instance.wait_for_leader(), "POST", "/quotas", {"bucket": BUCKET, "max_bytes": 1 << 30, "max_objects": 1000})[0] == 200
+    store = Store(instance.nodes[0].grpc_address)
+    for description in (b"released", b"current"):
+        store.PutObject(object={"bucket": BUCKET, "key": "far"}, external={"description": description, "size": 1, "etag": "ab" * 16})
+    store.channel.close()
+    wait_until(lambda: "released_queue_age_seconds" in page(instance.nodes[0]), 30, "the census does not end")
     yield instance
     instance.close()
 

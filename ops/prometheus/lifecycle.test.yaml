@@ -51,3 +51,21 @@ tests:
               description: >-
                 Nothing expires until someone runs `rustfs-admin lifecycle resume`.
                 See docs/operations/lifecycle.md#a-rule-was-a-mistake
+  - name: a queue that nobody reads raises one alert until it is empty, and a busy one raises none
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_released_queue_age_seconds{job="rustfs-metadata", instance="a", account="alice", bucket="unread"}', values: '85000+60x50 stale'}
+      - {series: 'rustfs_metadata_released_queue_age_seconds{job="rustfs-metadata", instance="b", account="alice", bucket="unread"}', values: '85000+60x50 stale'}
+      - {series: 'rustfs_metadata_released_queue_age_seconds{job="rustfs-metadata", instance="a", account="alice", bucket="busy"}', values: '600x60'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: MetadataReleasedBodiesWaiting}
+      - eval_time: 45m
+        alertname: MetadataReleasedBodiesWaiting
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, account: alice, bucket: unread, severity: warning}
+            exp_annotations:
+              summary: Released bodies of unread have waited for more than a day
+              description: >-
+                No program has acknowledged them, so the external store may be leaking space.
+                See docs/operations/monitor.md#released-bodies-are-not-acknowledged
+      - {eval_time: 55m, alertname: MetadataReleasedBodiesWaiting}

@@ -255,3 +255,15 @@ groups:
           description: >-
             Requests that need these keys fail. `rustfs-admin encryption status` names the cause.
             See docs/operations/encryption.md#when-something-goes-wrong
+
+      # A busy queue is never empty, so the age of its oldest entry says more than its length.
+      - alert: MetadataReleasedBodiesWaiting
+        expr: max by (job, account, bucket) (rustfs_metadata_released_queue_age_seconds{job="rustfs-metadata"}) > 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Released bodies of {{ $labels.bucket }} have waited for more than a day"
+          description: >-
+            No program has acknowledged them, so the external store may be leaking space.
+            See docs/operations/monitor.md#released-bodies-are-not-acknowledged

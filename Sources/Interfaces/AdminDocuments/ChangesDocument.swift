@@ -24,10 +24,11 @@ package struct ChangesDocument: Codable, Sendable, Equatable {
         package var tags: [Tag]?
         /// Who did it.
         package var actor: String
+        package var revision: UInt64?
 
         package init(
             position: String, kind: String, time: String, bucket: String, key: String?, versionId: String?, size: UInt64?,
-            etag: String?, tags: [Tag]?, actor: String
+            etag: String?, tags: [Tag]?, actor: String, revision: UInt64? = nil
         ) {
             self.position = position
             self.kind = kind
@@ -39,6 +40,7 @@ package struct ChangesDocument: Codable, Sendable, Equatable {
             self.etag = etag
             self.tags = tags
             self.actor = actor
+            self.revision = revision
         }
     }
 

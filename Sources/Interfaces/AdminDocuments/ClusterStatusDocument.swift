@@ -156,6 +156,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     /// Without its buckets. Both are nil while the node's state cannot be read.
     package var lifecycle: LifecycleDocument?
     package var quotasNearLimit: [QuotaDocument]?
+    package var coordination: CoordinationDocument?
 
     package init(
         clusterId: String?, nodeId: UInt64, state: String, reason: String?, leaderId: UInt64?, term: UInt64,

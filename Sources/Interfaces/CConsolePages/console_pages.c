@@ -20,6 +20,9 @@ static const console_page pages[] = {
     {"buckets.js", (const unsigned char[]){
 #embed "pages/buckets.js"
     , 0}},
+    {"coordination.js", (const unsigned char[]){
+#embed "pages/coordination.js"
+    , 0}},
     {"deletion.js", (const unsigned char[]){
 #embed "pages/deletion.js"
     , 0}},

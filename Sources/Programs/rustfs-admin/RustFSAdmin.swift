@@ -18,7 +18,7 @@ struct RustFSAdmin: AsyncParsableCommand {
         version: Version.ofBuild,
         subcommands: [
             MetadataCommands.self, BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
-            UserCommands.self, GroupCommands.self, KeyCommands.self,
+            LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self, KeyCommands.self,
             PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
         ]
     )

@@ -66,6 +66,13 @@ enum Amount {
         return UInt64(exactly: count)
     }
 
+    static func duration(milliseconds: UInt64) -> String {
+        let seconds = Double(milliseconds) / 1000
+        let units: [(name: String, seconds: Double)] = [("d", 86_400), ("h", 3600), ("min", 60)]
+        let unit = units.first { $0.seconds <= seconds } ?? (name: "s", seconds: 1)
+        return "\(rounded(seconds / unit.seconds)) \(unit.name)"
+    }
+
     static func count(_ count: some BinaryInteger, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
     private static func rounded(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }

@@ -82,7 +82,7 @@ extension ChangesDocument {
                     versionId: record.versionID?.text, size: record.kind == .objectCreated ? record.size : nil,
                     etag: record.kind == .objectCreated ? record.etag.unquoted : nil,
                     tags: record.tags.isEmpty ? nil : record.tags.map { Tag(key: $0.key, value: $0.value) },
-                    actor: record.cause.actor)
+                    actor: record.cause.actor, revision: record.revision == 0 ? nil : record.revision)
             },
             position: FeedPosition(history: page.history, position: page.end).text)
     }

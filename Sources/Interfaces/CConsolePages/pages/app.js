@@ -2,6 +2,7 @@
 import {group, groups, keyRights, policies, policy, user, users} from "./access.js";
 import {renewSession, session, setSession} from "./api.js";
 import {buckets} from "./buckets.js";
+import {leases, released} from "./coordination.js";
 import {folder} from "./folder.js";
 import {lifecycle} from "./lifecycle-status.js";
 import {object} from "./object.js";
@@ -17,7 +18,7 @@ const sections = [
   {title: "Overview", pages: {cluster}, needs: "may_view"},
   {title: "Buckets", pages: {buckets, folder, object, settings}},
   {title: "Access", pages: {users, user, groups, group, policies, policy, rights: keyRights}},
-  {title: "Operations", pages: {members, snapshots, lifecycle, quotas, audit}, needs: "may_administer"},
+  {title: "Operations", pages: {members, snapshots, lifecycle, quotas, leases, released, audit}, needs: "may_administer"},
 ];
 const firstPage = section => Object.keys(section.pages)[0];
 const main = document.querySelector("main");

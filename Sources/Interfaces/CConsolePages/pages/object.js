@@ -10,6 +10,7 @@ import {
 } from "./ui.js";
 
 const textBytesMax = 256000;
+const externalNotice = "This object's data is held in an external store, and only its metadata is kept here. To download, share or copy it, use the program that wrote it.";
 /** For objects that were stored without a type. */
 const typesByEnding = {
   avif: "image/avif", gif: "image/gif", jpeg: "image/jpeg", jpg: "image/jpeg", png: "image/png", svg: "image/svg+xml", webp: "image/webp",
@@ -27,7 +28,7 @@ export async function object({bucket, key = "", version, at}) {
   return [
     top, isPast && note("warning", `This is the version from ${head.facts.Modified ?? "an earlier time"}`, link("Show the current one", "object", {bucket, key})),
     row(
-      !head.needsKey && [button("Download", () => download(what), "primary"), button("Share", () => share(what))],
+      !head.needsKey && !head.isExternal && [button("Download", () => download(what), "primary"), button("Share", () => share(what))],
       !isPast && button("Delete", () => askToDelete(bucket, [{key, size: head.size}], leave), "danger")),
     h("div.columns", card("Preview", null, later(() => preview(what, head))), card("Details", null, facts(Object.entries(head.facts)))),
     head.facts.Version && [versionLockCards({bucket, key, versionId: head.facts.Version}), history()],
@@ -43,9 +44,11 @@ async function describe(what, at) {
   const size = +header("Content-Length");
   const own = answer.getAllResponseHeaders().match(/^x-amz-meta-[^:]*/gm) ?? [];
   const [, expiry, rule] = header("x-amz-expiration")?.match(/expiry-date="(.*?)", rule-id="(.*)"/) ?? [];
-  return {size, facts: {
+  const isExternal = header("x-rustfs-external") === "true";
+  return {size, isExternal, facts: {
     Size: bytes(size), Type: header("Content-Type"), Encoding: header("Content-Encoding"), Modified: time(header("Last-Modified")),
-    ETag: header("ETag"), Version: header("x-amz-version-id"), Encryption: encryptionInWords(header),
+    ETag: header("ETag"), Version: header("x-amz-version-id"), Revision: header("x-rustfs-revision"),
+    Data: isExternal && "In an external store", Encryption: !isExternal && encryptionInWords(header),
     Expires: expiry && `${time(expiry)}, by the rule “${decodeURIComponent(rule)}”`, ...Object.fromEntries(own.map(name => [name, header(name)])),
   }};
 }
@@ -76,7 +79,8 @@ async function textOf(what, size) {
   return /[\0\ufffd]/.test(content) ? null : content;
 }
 
-async function preview(what, {size, needsKey, facts: {Type}}) {
+async function preview(what, {size, needsKey, isExternal, facts: {Type}}) {
+  if (isExternal) return h("p.quiet", externalNotice);
   if (needsKey) return h("p.quiet", "This object is encrypted with a key that the server does not keep (SSE-C). Read it with an S3 client that has the key.");
   const type = /^(image|video|audio)\//.test(Type) ? Type.split(";")[0] : `${typesByEnding[what.key.split(".").at(-1).toLowerCase()]}`;
   const none = h("p.quiet", "No preview is available. Download the object to view it.");
@@ -101,6 +105,7 @@ function versions(bucket, key) {
     }
     newest ??= what;
     async function restore() {
+      if ((await describe(what)).isExternal) return show("This version cannot be restored here", h("p", externalNotice));
       const isDangerous = await versioningOf(bucket) !== "Enabled";
       const rest = isDangerous ? "This overwrites the version that was written while versioning was suspended." : "All other versions are kept.";
       ask("Restore this version", h("p", `A copy of this version becomes the current version. ${rest}`), "Restore",
@@ -118,7 +123,7 @@ function versions(bucket, key) {
 
 async function compare(...both) {
   const heads = await Promise.all(both.map(what => describe(what)));
-  const texts = await Promise.all(both.map((what, side) => (heads[side].needsKey ? null : textOf(what, heads[side].size))));
+  const texts = await Promise.all(both.map((what, side) => (heads[side].needsKey || heads[side].isExternal ? null : textOf(what, heads[side].size))));
   const rows = Object.keys({...heads[0].facts, ...heads[1].facts}).map(name => [name, ...heads.map(head => head.facts[name])]);
   return [
     table(["[What]", "That version.name", "The newest.name"], rows.filter(([, old, fresh]) => old !== fresh)),

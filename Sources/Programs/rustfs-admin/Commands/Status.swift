@@ -49,6 +49,13 @@ struct Status: AdminCommand {
             lines += [""] + lifecycle.lines
         }
         if let quotas = status.quotasNearLimit, !quotas.isEmpty { lines += [""] + quotas.map(\.line) }
+        if let counts = status.coordination {
+            if counts.leases + counts.expiredLeases > 0 {
+                lines += ["", "Leases: \(counts.leases) live, \(counts.expiredLeases) expired"]
+            }
+            if counts.releasedBodies > 0 { lines += ["", "Released bodies: \(counts.releasedBodies) not acknowledged"] }
+            if counts.censusRunning { lines += ["", ReleasedCommands.censusNotice] }
+        }
         return lines
     }
 }

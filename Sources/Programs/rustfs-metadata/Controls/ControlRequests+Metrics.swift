@@ -8,10 +8,12 @@ import Telemetry
 extension ControlRequests {
     /// The page must stay short. The fullest quotas are exported, so that the alert still fires.
     private static let quotaCountMax = 1000
+    /// Likewise, the queues with the oldest entries.
+    private static let queueCountMax = 100
 
     func samples() async -> [MetricSample] {
         let stored = try? await read(.eventual) { reader throws(MetadataReadError) in
-            try lifecycleSamples(reader) + quotaSamples(reader)
+            try lifecycleSamples(reader) + quotaSamples(reader) + coordinationSamples(reader)
         }
         let figures = worker.figures
         let own: [MetricSample] = [
@@ -19,6 +21,7 @@ extension ControlRequests {
                 "lifecycle_scanned", "Versions and uploads that this node has checked against rules.", figures.scannedCount),
             .counter("lifecycle_locked", "Expired versions kept because of a lock, counted in each pass.", figures.lockedCount),
             .counter("lifecycle_failures", "Passes on this node that an error interrupted.", figures.failureCount),
+            .counter("lease_keep_alives", "Lease renewals that clients have sent to this node.", leaseService.keepAliveCount),
         ]
         return own + (stored ?? [])
     }
@@ -47,6 +50,26 @@ extension ControlRequests {
         ] {
             samples.append(
                 .counter("lifecycle_expired", "What rules have expired in the whole cluster.", count, labels: [("kind", kind)]))
+        }
+        return samples
+    }
+
+    private func coordinationSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
+        let counts = try coordination(in: reader)
+        var samples: [MetricSample] = [
+            .gauge("leases", "Leases in the whole cluster.", counts.leases),
+            .counter("leases_expired", "Leases that have expired in the whole cluster.", counts.expiredLeases),
+            .gauge("released_bodies", "Released external bodies that wait to be acknowledged.", counts.releasedBodies),
+            .gauge(
+                "external_census_running", "1 while the external bodies from before an upgrade are counted.",
+                Int(counts.censusRunning ? 1 : 0)),
+        ]
+        for queue in try released(in: reader, countMax: Self.queueCountMax).queues {
+            let labels = [("account", queue.account), ("bucket", queue.bucket)]
+            samples.append(
+                .gauge("released_queue_length", "Released bodies in a bucket's queue.", queue.length, labels: labels))
+            guard let age = queue.oldestAgeSeconds else { continue }
+            samples.append(.gauge("released_queue_age_seconds", "The age of the queue's oldest entry.", age, labels: labels))
         }
         return samples
     }

@@ -46,7 +46,7 @@ extension ControlRequests {
     }
 
     /// The display name, if it identifies the account.
-    private func accountName(_ id: String) -> String {
+    func accountName(_ id: String) -> String {
         guard let name = owners.first(where: { $0.canonicalID == id })?.displayName, !name.isEmpty else { return id }
         return owners.contains { $0.displayName == name && $0.canonicalID != id } ? id : name
     }

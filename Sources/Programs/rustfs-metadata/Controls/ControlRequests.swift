@@ -6,7 +6,8 @@ import MetadataState
 import ServerSettings
 import TextFormats
 
-/// Shows and changes buckets' settings, quotas and lifecycle for administrators. Each subject has a file in this folder.
+/// Shows and changes buckets' settings, quotas, lifecycle, leases and released bodies for administrators.
+/// Each subject has a file in this folder.
 struct ControlRequests: ControlAdministration {
     typealias Reader = MetadataReader<RocksDBSnapshot>
 
@@ -18,6 +19,7 @@ struct ControlRequests: ControlAdministration {
 
     let engine: any ServedEngine
     let worker: LifecycleWorker
+    let leaseService: LeaseService
     let owners: [Owner]
     let isLifecycleEnabled: Bool
     let readThrough: Set<String>
@@ -25,17 +27,18 @@ struct ControlRequests: ControlAdministration {
     init(_ backend: Backend<some ServedEngine, some ObjectEngine>, _ configuration: ServerConfiguration) {
         engine = backend.engine
         worker = backend.lifecycle
+        leaseService = backend.coordinator.leases
         owners = configuration.s3.owners
         isLifecycleEnabled = configuration.lifecycle.isEnabled
         readThrough = Set(configuration.readThrough?.buckets ?? [])
     }
 
-    func summary() async -> (lifecycle: LifecycleDocument, quotasNearLimit: [QuotaDocument])? {
+    func summary() async -> ControlSummary? {
         // A task group would wait for a read that cannot be cancelled.
-        let (results, result) = AsyncStream<(LifecycleDocument, [QuotaDocument])?>.makeStream()
+        let (results, result) = AsyncStream<(LifecycleDocument, [QuotaDocument], CoordinationDocument)?>.makeStream()
         let reading = Task {
             let found = try? await read(.eventual) { reader throws(MetadataReadError) in
-                (try lifecycle(in: reader), try quotas(in: reader))
+                (try lifecycle(in: reader), try quotas(in: reader), try coordination(in: reader))
             }
             result.yield(found)
         }
@@ -45,9 +48,16 @@ struct ControlRequests: ControlAdministration {
         }
         defer { for task in [reading, timer] { task.cancel() } }
         var iterator = results.makeAsyncIterator()
-        guard let first = await iterator.next(), case (var status, let all)? = first else { return nil }
+        guard let first = await iterator.next(), case (var status, let all, let counts)? = first else { return nil }
         status.buckets = nil
-        return (status, Array(all.filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(Self.summaryQuotaCountMax)))
+        return (status, Array(all.filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(Self.summaryQuotaCountMax)), counts)
+    }
+
+    func coordination(in reader: Reader) throws(MetadataReadError) -> CoordinationDocument {
+        let state = try reader.coordination() ?? CoordinationState(censusKey: [])
+        return CoordinationDocument(
+            leases: state.leaseCount, expiredLeases: state.expiredLeaseCount,
+            releasedBodies: try reader.releaseQueues().map(\.count).reduce(0, +), censusRunning: !state.censusKey.isEmpty)
     }
 
     func read<Value: Sendable>(
@@ -67,7 +77,7 @@ struct ControlRequests: ControlAdministration {
         }
     }
 
-    private func answering<Value>(_ body: () async throws(EngineError) -> Value) async throws(AdminError) -> Value {
+    func answering<Value>(_ body: () async throws(EngineError) -> Value) async throws(AdminError) -> Value {
         do { return try await body() } catch { throw AdminError(error, ifUnknown: "It is safe to repeat the request.") }
     }
 
