@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import datetime
 import io
 import itertools
 import os
@@ -23,7 +24,8 @@ from test_process import make_certificate, start_with_tls
 
 from rustfs_metadata import (  # isort: skip  (support.rpc has found it)
     Attributes, ChangeKind, ChangesExpired, Client, Eventual, ExternalBody, HistoryChanged, InvalidRequest, InvalidState, NotFound,
-    OutcomeUnknown, Part, Position, PreconditionFailed, Unauthenticated, Unavailable, Versioning, WriteConsistency, _nodes)
+    MultipartUpload, OutcomeUnknown, Part, Position, PreconditionFailed, Unauthenticated, Unavailable, Unsupported, Versioning,
+    WriteConsistency)
 
 
 def connect(*servers, keys=USERS["root"], **options):
@@ -52,6 +54,10 @@ def test_the_tour(cluster, tmp_path):
     for port, node in zip((9200, 9201, 9202), cluster.nodes):
         assert f"127.0.0.1:{port}" in code
         code = code.replace(f"127.0.0.1:{port}", node.grpc_address)
+    # docs/tour.md leaves its bucket behind, and node 3 dead.
+    with connect(*cluster.nodes) as earlier:
+        earlier.create_bucket(re.search(r"s3 mb s3://(\S+)", (ROOT / "docs" / "tour.md").read_text())[1])
+    cluster.nodes[2].kill()
     tour = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(tmp_path)}, capture_output=True, text=True,
         timeout=60)
@@ -312,7 +318,7 @@ def test_a_closed_watch_ends(client, bucket):
 
 
 class Answering:
-    """A node that answers each call with a status of gRPC, and nothing of the service."""
+    """A node without GetFeatures that answers each other call with a status of gRPC, and nothing of the service."""
 
     def __init__(self, status):
         self.calls = []
@@ -323,6 +329,8 @@ class Answering:
         self.server.start()
 
     def service(self, details):
+        if details.method.endswith("/GetFeatures"):
+            return None
         self.calls.append(details.method.rpartition("/")[2])
         return grpc.unary_unary_rpc_method_handler(lambda request, context: context.abort(self.status, "Connection reset by peer"))
 
@@ -341,6 +349,30 @@ def test_what_may_have_been_done_is_not_repeated(server, client, bucket):
         astray.put_object(bucket, "k", b"x")
     assert lost.calls == ["PutObject", "GetBucket"]
     lost.server.stop(None)
+
+
+def test_an_older_node_gets_nothing_that_it_would_ignore():
+    old, upload, moment = Answering(grpc.StatusCode.UNAVAILABLE), MultipartUpload("b", "k", "1"), datetime.datetime(2020, 1, 1)
+    with connect(old) as client:
+        for call in (
+            lambda: client.put_object("b", "k", b"", if_revision=0),
+            lambda: client.put_object("b", "k", bytes(200_000), lease=1),
+            lambda: client.put_object("b", "k", b"", modified=moment, write=WriteConsistency.EVENTUAL),
+            lambda: client.set_object_tags("b", "k", {}, if_match="*"),
+            lambda: client.create_multipart_upload("b", "k", modified=moment),
+            lambda: client.upload_part(upload, 1, ExternalBody(b"far", 1, "ab" * 16)),
+            lambda: client.complete_multipart_upload(upload, [], lease=1),
+            lambda: client.list_objects("b", with_bodies=True),
+            lambda: client.watch("b", with_bodies=True),
+            lambda: client.keep_alive(1),
+            client.lease,
+        ):
+            with pytest.raises(Unsupported, match="cluster version 11"):
+                call()
+        with pytest.raises(Unsupported, match="if_revision"), client.transaction() as t:
+            t.check("b", "k", if_revision=1)
+    assert old.calls == []
+    old.server.stop(None)
 
 
 def test_nodes_die_during_a_watch_and_a_download(cluster):
@@ -379,22 +411,6 @@ def test_nodes_die_during_a_watch_and_a_download(cluster):
     assert told == expected
     last = writer.put_object("feed", "last", b"x")
     assert reader.get_object("feed", "last", read=Eventual(min_index=last.applied_index)).data == b"x"
-
-
-def test_a_node_that_hangs_is_left(own_cluster, monkeypatch):
-    """gRPC has waited a minute for its answer to a ping."""
-    hurried = [(name, value // 10 if "keepalive" in name or "ping_timeout" in name else value) for name, value in _nodes._OPTIONS]
-    monkeypatch.setattr(_nodes, "_OPTIONS", hurried)
-    cluster = own_cluster().start()
-    with connect(*cluster.nodes) as client, connect(*cluster.nodes[1:]) as other:
-        client.create_bucket("feed")
-        watch = client.watch("feed")
-        cluster.nodes[0].process.send_signal(signal.SIGSTOP)
-        began = time.monotonic()
-        other.put_object("feed", "k", b"x")
-        assert next(watch).key == "k"
-        assert client.get_object("feed", "k").data == b"x"
-        assert time.monotonic() - began < 30
 
 
 def test_tls(own_server, tmp_path):

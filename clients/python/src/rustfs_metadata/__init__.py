@@ -2,19 +2,22 @@
 
 from .client import Client
 from .errors import (
-    AlreadyExists, ChangesExpired, HistoryChanged, InvalidRequest, InvalidState, MetadataError, NotFound, OutcomeUnknown,
-    PermissionDenied, PositionLost, PreconditionFailed, Unauthenticated, Unavailable)
+    AlreadyExists, ChangesExpired, HistoryChanged, InvalidRequest, InvalidState, LeaseLost, LockLost, MetadataError, NotFound,
+    OutcomeUnknown, PermissionDenied, PositionLost, PreconditionFailed, Unauthenticated, Unavailable, Unsupported)
+from .lease import Lease
+from .recipes import Election, Leader, Lock
 from .streams import Download, Listing, VersionListing, Watch
 from .transaction import Transaction
 from .types import (
-    Attributes, BoundedStaleness, Bucket, Change, ChangeKind, Consistency, DeleteResult, Eventual, ExternalBody, Linearizable,
-    ListedObject, ListedUpload, ListedVersion, MultipartUpload, Object, ObjectInfo, Part, Position, PutResult, RenamePrefixResult,
-    Versioning, WriteConsistency)
+    Attributes, Body, BoundedStaleness, Bucket, Change, ChangeKind, Consistency, DeleteResult, Eventual, ExternalBody, GetResult,
+    LeaseInfo, Linearizable, ListedObject, ListedUpload, ListedVersion, MultipartUpload, Object, ObjectInfo, Part, Position, PutResult,
+    ReleasedBody, RenamePrefixResult, TagsResult, Versioning, WriteConsistency)
 
 __all__ = [
-    "AlreadyExists", "Attributes", "BoundedStaleness", "Bucket", "Change", "ChangeKind", "ChangesExpired", "Client", "Consistency",
-    "DeleteResult", "Download", "Eventual", "ExternalBody", "HistoryChanged", "InvalidRequest", "InvalidState", "Linearizable",
-    "ListedObject", "ListedUpload", "ListedVersion", "Listing", "MetadataError", "MultipartUpload", "NotFound", "Object", "ObjectInfo",
-    "OutcomeUnknown", "Part", "PermissionDenied", "Position", "PositionLost", "PreconditionFailed", "PutResult", "RenamePrefixResult",
-    "Transaction", "Unauthenticated", "Unavailable", "VersionListing", "Versioning", "Watch", "WriteConsistency",
+    "AlreadyExists", "Attributes", "Body", "BoundedStaleness", "Bucket", "Change", "ChangeKind", "ChangesExpired", "Client",
+    "Consistency", "DeleteResult", "Download", "Election", "Eventual", "ExternalBody", "GetResult", "HistoryChanged", "InvalidRequest",
+    "InvalidState", "Leader", "Lease", "LeaseInfo", "LeaseLost", "Linearizable", "ListedObject", "ListedUpload", "ListedVersion",
+    "Listing", "Lock", "LockLost", "MetadataError", "MultipartUpload", "NotFound", "Object", "ObjectInfo", "OutcomeUnknown", "Part",
+    "PermissionDenied", "Position", "PositionLost", "PreconditionFailed", "PutResult", "ReleasedBody", "RenamePrefixResult", "TagsResult",
+    "Transaction", "Unauthenticated", "Unavailable", "Unsupported", "VersionListing", "Versioning", "Watch", "WriteConsistency",
 ]

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from types import TracebackType
 from typing import BinaryIO
 
+import grpc
+
+from ._contenders import Queues
 from ._generated import metadata_pb2 as m
-from ._nodes import Nodes
+from ._nodes import Answers, Nodes
 from ._upload import Upload
+from .errors import NotFound
+from .lease import Keeper, Lease, grant, lease_id, revoke
+from .recipes import Election, Lock
 from .streams import Download, Listing, VersionListing, Watch
 from .transaction import Transaction, conditions, delete_request, put_request, tags_request
 from .types import (
-    Attributes, Bucket, ChangeKind, Consistency, DeleteResult, ExternalBody, Linearizable, ListedUpload, MultipartUpload, Object,
-    ObjectInfo, Part, Position, PutResult, RenamePrefixResult, Versioning, WriteConsistency, moment_message, texts, time_of)
+    Attributes, Bucket, ChangeKind, Consistency, DeleteResult, ExternalBody, GetResult, LeaseInfo, Linearizable, ListedUpload,
+    MultipartUpload, Object, ObjectInfo, Part, Position, PutResult, ReleasedBody, RenamePrefixResult, TagsResult, Versioning,
+    WriteConsistency, modified_ms, moment_message, texts, time_of)
 
 _SMALL_BODY_BYTES_MAX = 128 << 10
+_ACKNOWLEDGED_COUNT_MAX = 1000
 
 
 class Client:
@@ -27,19 +36,29 @@ class Client:
     `tls`: True for the authorities that are generally trusted, or a PEM file with the right ones. Without it keys cross the network in
     the clear.
     `timeout`: seconds for a call, with all its attempts; of a stream, until it begins. Each call can have its own.
+    `failover_timeout`: seconds within which a node that is frozen or cut off is left. It does not limit how long a call may take.
 
-    A call goes on at another node when one is gone, or could not do it. A write is repeated only if it was certainly not done. Otherwise
-    it raises `OutcomeUnknown`."""
+    A call goes on at another node when one is gone, or could not do it. A write takes effect at most once, and raises `OutcomeUnknown` if
+    the client cannot find out whether it did."""
 
     def __init__(
         self, endpoints: Sequence[str], *, access_key: str, secret_key: str, session_token: str | None = None,
-        tls: bool | str | os.PathLike[str] = False, timeout: float = 30,
+        tls: bool | str | os.PathLike[str] = False, timeout: float = 30, failover_timeout: float = 3,
     ) -> None:
-        self._nodes = Nodes(endpoints, access_key, secret_key, session_token, tls, timeout)
+        self._nodes = Nodes(endpoints, access_key, secret_key, session_token, tls, timeout, failover_timeout)
+        self._keeper = Keeper(self._nodes)
+        self._queues = Queues(self._nodes, self._keeper)
 
     def close(self) -> None:
-        """Ends all calls."""
-        self._nodes.close()
+        """Revokes the leases that the client keeps alive, which releases its locks, and ends all calls."""
+        try:
+            self._keeper.close()
+        finally:
+            self._nodes.close()
+
+    def supports_coordination(self, *, timeout: float | None = None) -> bool:
+        """Whether the whole cluster has revisions, leases, released bodies and request ids. Once true, it stays true."""
+        return self._nodes.ask(self._nodes.has_coordination, timeout)
 
     def __enter__(self) -> Client:
         return self
@@ -83,29 +102,35 @@ class Client:
     def put_object(
         self, bucket: str, key: str, body: bytes | ExternalBody, *, attributes: Attributes | None = None, if_absent: bool = False,
         if_match: str | Iterable[str] = (), write: WriteConsistency = WriteConsistency.STRONG, timeout: float | None = None,
+        if_revision: int | None = None, lease: Lease | int | None = None, modified: datetime | None = None,
     ) -> PutResult:
         """Makes an object's newest version.
 
         `if_absent`: there must be no object. `if_match`: it must have this ETag, or one of these; `*`: there must be one.
+        `if_revision`: it must have this revision; 0: there must be no object. `lease`: the object is deleted when this lease ends.
+        `modified`: the modification time to record instead of now, which requires `s3:ReplicateObject`.
         `write`: a body of more than 128 KiB is always written strongly.
         Raises `PreconditionFailed`, or `NotFound` if there is none to match."""
         if not isinstance(body, ExternalBody) and len(body) > _SMALL_BODY_BYTES_MAX:
-            return self.upload_object(bucket, key, body, attributes=attributes, if_absent=if_absent, if_match=if_match, timeout=timeout)
-        request = put_request(bucket, key, body, attributes, if_absent, if_match)
+            return self.upload_object(
+                bucket, key, body, attributes=attributes, if_absent=if_absent, if_match=if_match, timeout=timeout, if_revision=if_revision,
+                lease=lease, modified=modified)
+        request = put_request(bucket, key, body, attributes, if_absent, if_match, if_revision, lease, modified)
         request.MergeFrom(m.PutObjectRequest(consistency=write.name))
         return PutResult._of(self._nodes.unary("PutObject", request, m.PutObjectResponse, timeout))
 
     def upload_object(
         self, bucket: str, key: str, source: bytes | BinaryIO | Iterable[bytes], *, attributes: Attributes | None = None,
         if_absent: bool = False, if_match: str | Iterable[str] = (), timeout: float | None = None,
+        if_revision: int | None = None, lease: Lease | int | None = None, modified: datetime | None = None,
     ) -> PutResult:
         """As `put_object`, for bodies of any size: from a file that is open for reading bytes, or from pieces.
 
         `timeout`: until an attempt is the last one. An attempt itself takes as long as it needs. What can be read only once is sent only
         once."""
-        target = put_request(bucket, key, b"", attributes, if_absent, if_match).object
+        target = put_request(bucket, key, b"", attributes, if_absent, if_match, if_revision, lease, modified).object
         upload = Upload("UploadObject", m.UploadObjectRequest(object=target), m.PutObjectResponse, source)
-        return PutResult._of(self._nodes.ask(upload.send, timeout, upload.may_repeat))
+        return PutResult._of(self._nodes.write(target, upload.send, timeout, upload.may_repeat))
 
     def get_object(
         self, bucket: str, key: str, *, version_id: str = "", as_of: datetime | int | None = None, read: Consistency = Linearizable(),
@@ -115,12 +140,9 @@ class Client:
 
         `as_of`: the version that was the newest at a time, or at an index of the log. The bucket must have had versioning then."""
         request = m.GetObjectRequest(bucket=bucket, key=key, version_id=version_id, as_of=moment_message(as_of), read=read._message())
-        answer = self._nodes.unary("GetObject", request, m.GetObjectResponse, timeout, is_read=True)
-        info = ObjectInfo._of(answer.object)
-        if answer.HasField("external"):
-            return Object(info, ExternalBody(answer.external, info.size, info.etag))
-        if answer.HasField("data"):
-            return Object(info, answer.data)
+        found = GetResult._of(self._nodes.unary("GetObject", request, m.GetObjectResponse, timeout, is_read=True))
+        if found.body is not None:
+            return Object(found.info, found.body)
         with self.download_object(bucket, key, version_id=version_id, as_of=as_of, read=read) as download:
             return Object(download.info, download.read())
 
@@ -145,25 +167,27 @@ class Client:
 
     def delete_object(
         self, bucket: str, key: str, *, version_id: str = "", if_match: str | Iterable[str] = (),
-        write: WriteConsistency = WriteConsistency.STRONG, timeout: float | None = None,
+        write: WriteConsistency = WriteConsistency.STRONG, timeout: float | None = None, if_revision: int | None = None,
     ) -> DeleteResult:
         """Deletes an object, or hides it behind a delete marker where the bucket keeps versions. It succeeds if there is none.
 
         `version_id`: this version goes for good."""
-        request = delete_request(bucket, key, version_id, if_match)
+        request = delete_request(bucket, key, version_id, if_match, if_revision)
         request.MergeFrom(m.DeleteObjectRequest(consistency=write.name))
         return DeleteResult._of(self._nodes.unary("DeleteObject", request, m.DeleteObjectResponse, timeout))
 
     def rename_object(
         self, bucket: str, key: str, new_key: str, *, if_absent: bool = False, if_match: str | Iterable[str] = (),
-        source_if_match: str | Iterable[str] = (), timeout: float | None = None,
+        source_if_match: str | Iterable[str] = (), timeout: float | None = None, if_revision: int | None = None,
+        source_if_revision: int | None = None,
     ) -> PutResult:
         """Gives an object another key, at one instant. An object that has the new key is replaced.
 
-        `if_absent`, `if_match`: of what is at the new key, as for `put_object`. `source_if_match`: of the object that is renamed."""
+        `if_absent`, `if_match`, `if_revision`: of what is at the new key, as for `put_object`.
+        `source_if_match`, `source_if_revision`: of the object that is renamed."""
         request = m.RenameObjectRequest(
-            bucket=bucket, key=key, new_key=new_key, conditions=conditions(False, source_if_match),
-            new_key_conditions=conditions(if_absent, if_match))
+            bucket=bucket, key=key, new_key=new_key, conditions=conditions(False, source_if_match, source_if_revision),
+            new_key_conditions=conditions(if_absent, if_match, if_revision))
         return PutResult._of(self._nodes.unary("RenameObject", request, m.RenameObjectResponse, timeout))
 
     def rename_prefix(
@@ -177,20 +201,26 @@ class Client:
         return RenamePrefixResult(answer.count, answer.applied_index)
 
     def set_object_tags(
-        self, bucket: str, key: str, tags: Mapping[str, str], *, version_id: str = "", timeout: float | None = None
-    ) -> int:
-        """Replaces the tags of a version. That makes no new one."""
-        request = tags_request(bucket, key, tags, version_id)
-        return self._nodes.unary("SetObjectTags", request, m.SetObjectTagsResponse, timeout).applied_index
+        self, bucket: str, key: str, tags: Mapping[str, str], *, version_id: str = "", timeout: float | None = None,
+        if_match: str | Iterable[str] = (), if_revision: int | None = None,
+    ) -> TagsResult:
+        """Replaces the tags of a version. That makes no new one. Conditions cannot be combined with `version_id`."""
+        request = tags_request(bucket, key, tags, version_id, if_match, if_revision)
+        answer = self._nodes.unary("SetObjectTags", request, m.SetObjectTagsResponse, timeout)
+        result = TagsResult(answer.applied_index)
+        result.revision = answer.revision
+        return result
 
     def list_objects(
         self, bucket: str, *, prefix: str = "", delimiter: str = "", start_after: str = "", limit: int = 0,
-        as_of: datetime | int | None = None, read: Consistency = Linearizable(),
+        as_of: datetime | int | None = None, read: Consistency = Linearizable(), with_bodies: bool = False,
     ) -> Listing:
-        """All keys, or the first `limit` of them. With a delimiter, keys that have it behind the prefix are shown as one common prefix."""
+        """All keys, or the first `limit` of them. With a delimiter, keys that have it behind the prefix are shown as one common prefix.
+
+        `with_bodies`: entries include small bodies and the descriptions of external ones."""
         return Listing(self._nodes, m.ListObjectsRequest(
             bucket=bucket, prefix=prefix, delimiter=delimiter, start_after=start_after, limit=limit, as_of=moment_message(as_of),
-            read=read._message()))
+            read=read._message(), with_bodies=with_bodies))
 
     def list_object_versions(
         self, bucket: str, *, prefix: str = "", delimiter: str = "", start_after: str = "", limit: int = 0,
@@ -203,27 +233,34 @@ class Client:
     # Multipart uploads, which are those of S3
 
     def create_multipart_upload(
-        self, bucket: str, key: str, *, attributes: Attributes | None = None, timeout: float | None = None
+        self, bucket: str, key: str, *, attributes: Attributes | None = None, timeout: float | None = None, modified: datetime | None = None
     ) -> MultipartUpload:
-        request = m.CreateMultipartUploadRequest(bucket=bucket, key=key, attributes=attributes._message() if attributes else None)
+        request = m.CreateMultipartUploadRequest(
+            bucket=bucket, key=key, attributes=attributes._message() if attributes else None, modified_ms=modified_ms(modified))
         return MultipartUpload._of(self._nodes.unary("CreateMultipartUpload", request, m.CreateMultipartUploadResponse, timeout).upload)
 
     def upload_part(
-        self, upload: MultipartUpload, number: int, source: bytes | BinaryIO | Iterable[bytes], *, timeout: float | None = None
+        self, upload: MultipartUpload, number: int, source: bytes | BinaryIO | Iterable[bytes] | ExternalBody, *,
+        timeout: float | None = None
     ) -> Part:
-        """`number`: 1 to 10,000. Each part but the last has at least 5 MiB. `source` and `timeout` are those of `upload_object`."""
+        """`number`: 1 to 10,000. Each part but the last has at least 5 MiB. `source` and `timeout` are those of `upload_object`.
+
+        Either all parts of an object are an `ExternalBody`, or none is."""
         head = m.UploadPartRequest(target=m.UploadPartRequest.Target(upload=upload._message(), number=number))
+        if isinstance(source, ExternalBody):
+            head.target.external.CopyFrom(source._message())
+            source = b""
         sending = Upload("UploadPart", head, m.UploadPartResponse, source)
-        return Part._of(self._nodes.ask(sending.send, timeout, sending.may_repeat).part)
+        return Part._of(self._nodes.write(head, sending.send, timeout, sending.may_repeat).part)
 
     def complete_multipart_upload(
         self, upload: MultipartUpload, parts: Iterable[Part], *, if_absent: bool = False, if_match: str | Iterable[str] = (),
-        timeout: float | None = None,
+        timeout: float | None = None, if_revision: int | None = None, lease: Lease | int | None = None,
     ) -> PutResult:
         """Makes an object of the parts, which are in the order of their numbers. Repeated after success, it answers the same again."""
         request = m.CompleteMultipartUploadRequest(
             upload=upload._message(), parts=[m.Part(number=part.number, etag=part.etag) for part in parts],
-            conditions=conditions(if_absent, if_match))
+            conditions=conditions(if_absent, if_match, if_revision), lease=lease_id(lease))
         return PutResult._of(self._nodes.unary("CompleteMultipartUpload", request, m.PutObjectResponse, timeout))
 
     def abort_multipart_upload(self, upload: MultipartUpload, *, timeout: float | None = None) -> int:
@@ -254,13 +291,74 @@ class Client:
 
     def watch(
         self, buckets: str | Iterable[str], *, prefixes: str | Iterable[str] = (), kinds: Iterable[ChangeKind] = (),
-        after: Position | None = None, from_oldest: bool = False,
+        after: Position | None = None, from_oldest: bool = False, with_bodies: bool = False,
     ) -> Watch:
         """Every change in some buckets: after a position, from the oldest that is kept, or from now on.
 
-        `prefixes`: only of keys that begin with one of them. `kinds`: only of these kinds."""
+        `prefixes`: only of keys that begin with one of them. `kinds`: only of these kinds. `with_bodies`: as in a listing."""
         if after and not isinstance(after, Position):
             raise TypeError("after must be a Position; Position.parse reads one from text")
         return Watch(self._nodes, m.WatchRequest(
             buckets=texts(buckets), prefixes=texts(prefixes), kinds=[kind.name for kind in kinds],
-            after=after._message() if after else None, from_oldest=from_oldest))
+            after=after._message() if after else None, from_oldest=from_oldest, with_bodies=with_bodies))
+
+    # External bodies that nothing refers to any more
+
+    def list_released_bodies(self, bucket: str, *, after: int = 0, timeout: float | None = None) -> Iterator[ReleasedBody]:
+        """The bucket's queue, oldest first. A body is listed until it is acknowledged. `after`: only those with a greater id."""
+        request = m.ListReleasedBodiesRequest(bucket=bucket, after=after)
+        while bodies := self._nodes.unary("ListReleasedBodies", request, m.ListReleasedBodiesResponse, timeout, is_read=True).bodies:
+            for each in bodies:
+                yield ReleasedBody(each.id, each.key, each.description, each.size, time_of(each.released_ms))
+            request.after = bodies[-1].id
+
+    def count_released_bodies(self, bucket: str, *, timeout: float | None = None) -> int:
+        request = m.ListReleasedBodiesRequest(bucket=bucket, limit=1)
+        return self._nodes.unary("ListReleasedBodies", request, m.ListReleasedBodiesResponse, timeout, is_read=True).queue_length
+
+    def acknowledge_released_bodies(self, bucket: str, bodies: Iterable[ReleasedBody | int], *, timeout: float | None = None) -> int:
+        """Removes bodies from the queue, 1,000 at a time, after you have freed their data. Returns how many were still in it."""
+        ids, count = (each.id if isinstance(each, ReleasedBody) else each for each in bodies), 0
+        while batch := list(itertools.islice(ids, _ACKNOWLEDGED_COUNT_MAX)):
+            request = m.AcknowledgeReleasedBodiesRequest(bucket=bucket, ids=batch)
+            count += self._nodes.unary("AcknowledgeReleasedBodies", request, m.AcknowledgeReleasedBodiesResponse, timeout).count
+        return count
+
+    # Leases. Times to live are in seconds, from 1 second to 30 days. A lease that has ended is `NotFound`.
+
+    def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Lease:
+        """Grants a lease, and keeps it alive until it is revoked, its `with` block ends, or the client is closed."""
+        return self._keeper.grant(ttl, timeout)
+
+    def grant_lease(self, ttl: float, *, timeout: float | None = None) -> int:
+        """Returns the id of a lease that expires unless you call `keep_alive`. Closing the client does not end it."""
+        return grant(self._nodes, ttl, timeout).lease
+
+    def keep_alive(self, lease: Lease | int, *, timeout: float | None = None) -> float:
+        """Renews a lease once. It then lasts at least the returned seconds from when this call began."""
+        request = m.KeepAliveRequest(leases=[lease_id(lease)])
+        answer: m.KeepAliveResponse = self._nodes.ask(
+            lambda node, rest: next(Answers(node, node.keep_alive(iter([request]), self._nodes.admit(request, node, rest)))), timeout)
+        if not answer.results[0].ttl_ms:
+            raise NotFound("The lease has ended, or belongs to another caller.", code="NoSuchLease", status=grpc.StatusCode.NOT_FOUND)
+        return answer.results[0].ttl_ms / 1000
+
+    def revoke_lease(self, lease: Lease | int, *, timeout: float | None = None) -> int:
+        """Ends a lease now. Returns the number of objects that were deleted."""
+        self._keeper.drop(lease_id(lease), "was revoked")
+        return revoke(self._nodes, lease_id(lease), timeout)
+
+    def get_lease(self, lease: Lease | int, *, with_objects: bool = False, timeout: float | None = None) -> LeaseInfo:
+        request = m.GetLeaseRequest(lease=lease_id(lease), with_objects=with_objects)
+        answer = self._nodes.unary("GetLease", request, m.GetLeaseResponse, timeout, is_read=True)
+        return LeaseInfo(answer.ttl_ms / 1000, answer.remaining_ms / 1000, tuple((each.bucket, each.key) for each in answer.objects))
+
+    def lock(self, bucket: str, name: str, *, ttl: float = 10, lease: Lease | None = None, value: bytes = b"") -> Lock:
+        """A lock, not yet acquired, whose contenders are the objects directly under `name/`.
+
+        `ttl`: how long a dead holder keeps it. `lease`: use this lease instead of one with `ttl`. `value`: the body of the entry."""
+        return Lock(self._queues, bucket, name, ttl, lease, value)
+
+    def election(self, bucket: str, name: str, *, ttl: float = 10, lease: Lease | None = None) -> Election:
+        """An election, with the arguments of `lock`."""
+        return Election(self._queues, bucket, name, ttl, lease)

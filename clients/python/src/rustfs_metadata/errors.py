@@ -26,6 +26,8 @@ class MetadataError(Exception):
         """The status of gRPC."""
         self.operation = operation
         """Which operation of a transaction was refused, counted from 0."""
+        self.revision: int | None = None
+        """After a failed condition: the object's current revision, or 0 if it does not exist. None if the node did not say."""
 
     def __str__(self) -> str:
         place = "" if self.operation is None else f" (operation {self.operation})"
@@ -37,7 +39,7 @@ class InvalidRequest(MetadataError):
 
 
 class NotFound(MetadataError):
-    """There is no such bucket, object or version."""
+    """There is no such bucket, object, version or lease."""
 
 
 class AlreadyExists(MetadataError):
@@ -45,7 +47,7 @@ class AlreadyExists(MetadataError):
 
 
 class PreconditionFailed(MetadataError):
-    """`if_absent`, `if_match` or a check does not hold. Nothing was changed."""
+    """`if_absent`, `if_match`, `if_revision` or a check does not hold. Nothing was changed."""
 
 
 class InvalidState(MetadataError):
@@ -69,6 +71,18 @@ class OutcomeUnknown(MetadataError):
 
     def __str__(self) -> str:
         return f"The write may have been done: {super().__str__()}"
+
+
+class Unsupported(MetadataError):
+    """The call needs a feature that not every node of the cluster has. Nothing was changed."""
+
+
+class LeaseLost(MetadataError):
+    """A lease has ended, or could not be renewed in time."""
+
+
+class LockLost(MetadataError):
+    """A lock was lost before it was released, so someone else may have held it in the meantime."""
 
 
 class PositionLost(MetadataError):
@@ -126,6 +140,7 @@ def error_of(error: grpc.RpcError, *, is_read: bool = False) -> MetadataError:
     if is_read and kind is OutcomeUnknown:
         kind = Unavailable
     failure = kind(message, code=code, status=status, operation=numbers.get(b"operation"))
+    failure.revision = numbers.get(b"revision")
     if isinstance(failure, ChangesExpired):
         failure.oldest_index = numbers.get(b"oldest_index")
     return failure

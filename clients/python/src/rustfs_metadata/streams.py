@@ -13,7 +13,7 @@ from google.protobuf.message import Message
 from ._generated import metadata_pb2 as m
 from ._nodes import Nodes
 from .errors import MetadataError, Unavailable
-from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, time_of
+from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, body_of, time_of
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer", bound=Message)
@@ -33,9 +33,11 @@ class _Stream(Iterator[Item], Generic[Item, Answer]):
         """None: the stream is over. Raises `MetadataError`."""
         try:
             return None if self._is_closed else next(self._answers, None)
-        except MetadataError:
+        except MetadataError as error:
             if self._is_closed:
                 return None
+            if isinstance(error, Unavailable):
+                self._nodes.leave(self._answers.node)
             raise
 
     def _go_on(self, request: Message) -> None:
@@ -95,7 +97,9 @@ class Listing(_Listing[ListedObject, m.ListObjectsResponse]):
 
     def _items_of(self, page: m.ListObjectsResponse) -> Iterator[ListedObject]:
         for each in page.objects:
-            yield ListedObject(each.key, each.etag, each.size, time_of(each.modified_ms))
+            yield ListedObject(
+                each.key, each.etag, each.size, time_of(each.modified_ms), each.revision, each.lease,
+                body_of(each.content, each.size, each.etag))
 
 
 class VersionListing(_Listing[ListedVersion, m.ListObjectVersionsResponse]):
@@ -107,7 +111,8 @@ class VersionListing(_Listing[ListedVersion, m.ListObjectVersionsResponse]):
     def _items_of(self, page: m.ListObjectVersionsResponse) -> Iterator[ListedVersion]:
         for each in page.versions:
             yield ListedVersion(
-                each.key, each.version_id, each.is_latest, each.is_delete_marker, each.etag, each.size, time_of(each.modified_ms))
+                each.key, each.version_id, each.is_latest, each.is_delete_marker, each.etag, each.size, time_of(each.modified_ms),
+                each.revision)
 
 
 class Download(_Stream[bytes, m.DownloadObjectResponse]):

@@ -17,6 +17,17 @@ def time_of(milliseconds: int) -> datetime:
     return _EPOCH + timedelta(milliseconds=milliseconds)
 
 
+def modified_ms(modified: datetime | None) -> int:
+    if modified is None:
+        return 0
+    if not isinstance(modified, datetime):
+        raise TypeError(f"modified must be a datetime, not {type(modified).__name__}")
+    milliseconds = (modified.astimezone(timezone.utc) - _EPOCH) // timedelta(milliseconds=1)
+    if milliseconds <= 0:
+        raise ValueError("modified must be later than the start of 1970")
+    return milliseconds
+
+
 def moment_message(as_of: datetime | int | None) -> m.Moment | None:
     if isinstance(as_of, datetime):
         return m.Moment(time_ms=(as_of.astimezone(timezone.utc) - _EPOCH) // timedelta(milliseconds=1))
@@ -162,6 +173,21 @@ class ExternalBody:
     etag: str
     """32 hexadecimal digits in lower case, perhaps with `-N` for N parts."""
 
+    def _message(self) -> m.ExternalBody:
+        return m.ExternalBody(description=self.description, size=self.size, etag=self.etag)
+
+
+Body = bytes | ExternalBody | tuple[ExternalBody, ...]
+"""The bytes, an external body, or the external parts of a multipart upload."""
+
+
+def body_of(message: m.Content | m.GetObjectResponse, size: int, etag: str) -> Body | None:
+    if message.HasField("data"):
+        return message.data
+    if message.HasField("external"):
+        return ExternalBody(message.external, size, etag)
+    return tuple(ExternalBody(part.description, part.size, part.etag) for part in message.external_parts) or None
+
 
 @dataclass(frozen=True)
 class ObjectInfo:
@@ -178,12 +204,16 @@ class ObjectInfo:
     attributes: Attributes
     is_external: bool
     """The bytes are elsewhere."""
+    revision: int = 0
+    """Grows with every change to the object, and never repeats."""
+    lease: int = 0
+    """The id of the lease that the object is attached to, or 0."""
 
     @classmethod
     def _of(cls, message: m.Object) -> ObjectInfo:
         return cls(
             message.bucket, message.key, message.version_id, message.etag, message.size, time_of(message.modified_ms), message.owner,
-            Attributes._of(message.attributes), message.is_external)
+            Attributes._of(message.attributes), message.is_external, message.revision, message.lease)
 
 
 @dataclass(frozen=True)
@@ -191,14 +221,34 @@ class Object:
     """A version of an object, with its body."""
 
     info: ObjectInfo
-    body: bytes | ExternalBody
+    body: Body
 
     @property
     def data(self) -> bytes:
         """The bytes. Raises `InvalidState` if they are elsewhere."""
-        if isinstance(self.body, ExternalBody):
+        if isinstance(self.body, (ExternalBody, tuple)):
             raise InvalidState("The bytes of the object are elsewhere.", code="InvalidObjectState")
         return self.body
+
+
+@dataclass(frozen=True)
+class GetResult:
+    """An object as a transaction read it."""
+
+    info: ObjectInfo
+    body: Body | None
+    """None after `head_object`, or if the body is larger than 128 KiB."""
+
+    @property
+    def data(self) -> bytes:
+        """The bytes. Raises `InvalidState` if they are elsewhere, or were not read."""
+        if self.body is None:
+            raise InvalidState("The body was not requested, or is larger than 128 KiB.", code="InvalidObjectState")
+        return Object(self.info, self.body).data
+
+    @classmethod
+    def _of(cls, message: m.GetObjectResponse) -> GetResult:
+        return cls(ObjectInfo._of(message.object), body_of(message, message.object.size, message.object.etag))
 
 
 @dataclass(frozen=True)
@@ -207,6 +257,10 @@ class ListedObject:
     etag: str
     size: int
     modified: datetime
+    revision: int = 0
+    lease: int = 0
+    body: Body | None = None
+    """With `with_bodies`: present if the body is external or at most 128 KiB, and the caller may read it."""
 
 
 @dataclass(frozen=True)
@@ -219,6 +273,7 @@ class ListedVersion:
     etag: str
     size: int
     modified: datetime
+    revision: int = 0
 
 
 @dataclass(frozen=True)
@@ -266,10 +321,12 @@ class PutResult:
     etag: str
     modified: datetime
     applied_index: int
+    revision: int = 0
+    """0 if the write is eventual."""
 
     @classmethod
     def _of(cls, message: m.PutObjectResponse | m.RenameObjectResponse) -> PutResult:
-        return cls(message.version_id, message.etag, time_of(message.modified_ms), message.applied_index)
+        return cls(message.version_id, message.etag, time_of(message.modified_ms), message.applied_index, message.revision)
 
 
 @dataclass(frozen=True)
@@ -278,10 +335,39 @@ class DeleteResult:
     """The version that was deleted, or the delete marker that was made."""
     is_delete_marker: bool
     applied_index: int
+    revision: int = 0
+    """The revision of the deletion itself. 0 if nothing changed, or if the write is eventual."""
 
     @classmethod
     def _of(cls, message: m.DeleteObjectResponse) -> DeleteResult:
-        return cls(message.version_id, message.is_delete_marker, message.applied_index)
+        return cls(message.version_id, message.is_delete_marker, message.applied_index, message.revision)
+
+
+class TagsResult(int):
+    """The log index at which tags were set. It also carries the object's new revision."""
+
+    revision: int = 0
+
+
+@dataclass(frozen=True)
+class ReleasedBody:
+    """An external body that nothing refers to any more."""
+
+    id: int
+    key: str
+    """The key that referred to it last."""
+    description: bytes
+    size: int
+    released: datetime
+
+
+@dataclass(frozen=True)
+class LeaseInfo:
+    ttl: float
+    """In seconds, as it was granted."""
+    remaining: float
+    objects: tuple[tuple[str, str], ...]
+    """With `with_objects`: the bucket and key of each attached object."""
 
 
 class ChangeKind(enum.Enum):
@@ -316,9 +402,15 @@ class Change:
     tags: Mapping[str, str]
     actor: str
     """Who did it: the id of a user or a session, or an account's canonical id."""
+    revision: int = 0
+    body: Body | None = None
+    """With `with_bodies`: as in a listing. Also None if the version has changed since, in which case a later change follows."""
+    lease_ended: bool = False
+    """The object was deleted because its lease ended."""
 
     @classmethod
     def _of(cls, message: m.Change) -> Change:
         return cls(
             Position._of(message.position), _KINDS.get(message.kind, ChangeKind.UNKNOWN), time_of(message.time_ms), message.bucket,
-            message.key, message.version_id, message.size, message.etag, tags_of(message.tags), message.actor)
+            message.key, message.version_id, message.size, message.etag, tags_of(message.tags), message.actor, message.revision,
+            body_of(message.content, message.size, message.etag), message.lease_ended)

@@ -1,0 +1,232 @@
+"""Leases that keep themselves alive."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import queue
+import threading
+from collections import deque
+from typing import TYPE_CHECKING
+
+from ._generated import metadata_pb2 as m
+from ._nodes import Answers, Node, Nodes, now
+from .errors import LeaseLost, MetadataError, NotFound, OutcomeUnknown, Unavailable
+
+if TYPE_CHECKING:
+    from typing_extensions import Self  # noqa: UP035 (Python 3.10 lacks typing.Self)
+
+_TTL_SECONDS_MAX = 30 * 24 * 3600
+_BATCH_COUNT_MAX = 1000
+# The share of a time to live that the client relies on. The rest allows for clocks that run at different rates.
+_TRUSTED_SHARE = 0.98
+
+
+def lease_id(lease: Lease | int | None) -> int:
+    return lease.id if isinstance(lease, Lease) else lease or 0
+
+
+def check_ttl(ttl: float) -> None:
+    if not 1 <= ttl <= _TTL_SECONDS_MAX:
+        raise ValueError(f"ttl must be from 1 second to 30 days, not {ttl} seconds")
+
+
+def grant(nodes: Nodes, ttl: float, timeout: float | None) -> m.GrantLeaseResponse:
+    check_ttl(ttl)
+    return nodes.unary("GrantLease", m.GrantLeaseRequest(ttl_ms=round(ttl * 1000)), m.GrantLeaseResponse, timeout)
+
+
+def revoke(nodes: Nodes, lease: int, timeout: float | None) -> int:
+    return nodes.unary("RevokeLease", m.RevokeLeaseRequest(lease=lease), m.RevokeLeaseResponse, timeout).count
+
+
+class Lease:
+    """A lease from `Client.lease`, which is renewed in the background and revoked at the end of its `with` block."""
+
+    def __init__(self, keeper: Keeper, granted: m.GrantLeaseResponse, requested: float) -> None:
+        self.id: int = granted.lease
+        self.ttl: float = granted.ttl_ms / 1000
+        self._keeper = keeper
+        self._ended = threading.Event()
+        # The keeper's condition guards the rest.
+        self._reason = "could not be renewed in time"
+        self._expires = requested + self.ttl * _TRUSTED_SHARE
+        self._due = requested + self.ttl / 3
+        self._awaited: Node | None = None
+        # Short enough to ask four nodes before the lease expires.
+        self._patience = min(self.ttl / 6, keeper.nodes.failover_timeout * 5 / 6)
+
+    @property
+    def remaining(self) -> float:
+        """The seconds for which the lease is certain not to expire. 0 once it is lost."""
+        with self._keeper.changed:
+            return 0.0 if self._ended.is_set() else max(0.0, self._expires - now())
+
+    @property
+    def is_lost(self) -> bool:
+        """The lease has ended, or may have. This becomes true before the cluster lets it expire, and then stays true."""
+        return self.remaining == 0
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lease is lost. Returns False if `timeout` passes first."""
+        return self.is_lost or self._ended.wait(timeout) or self.is_lost
+
+    def check(self) -> None:
+        """Raises `LeaseLost`, with the cause, if the lease is lost."""
+        if self.is_lost:
+            raise LeaseLost(f"Lease {self.id} {self._reason}.", code="LeaseLost")
+
+    def revoke(self, *, timeout: float | None = None) -> int:
+        """Ends the lease unless it has ended, and returns the number of objects deleted. If this fails, the lease expires."""
+        self._keeper.drop(self.id, "was revoked")
+        try:
+            return 0 if self._keeper.nodes.closed.is_set() else revoke(self._keeper.nodes, self.id, timeout)
+        except NotFound:
+            return 0
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with contextlib.suppress(Unavailable, OutcomeUnknown):
+            self.revoke(timeout=min(self.ttl, self._keeper.nodes.timeout))
+
+
+class _Stream:
+    def __init__(self, node: Node) -> None:
+        self.requests: queue.SimpleQueue[m.KeepAliveRequest | None] = queue.SimpleQueue()
+        self.sent: deque[float] = deque()
+        self.call = node.keep_alive(iter(self.requests.get, None))
+
+    def close(self) -> None:
+        self.call.cancel()
+        self.requests.put(None)
+
+
+class Keeper:
+    """Renews all leases of a client over one stream. It has threads only while there are leases.
+
+    When an answer is late, it asks the next node too. The first stream stays open until either answers, since it may be merely slow."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.nodes = nodes
+        self.changed = threading.Condition()
+        self.leases: dict[int, Lease] = {}
+        self._streams: dict[Node, _Stream] = {}
+        self._late: set[Node] = set()
+        self._is_running = self._is_closed = False
+        self._wakes = math.inf
+
+    def grant(self, ttl: float, timeout: float | None) -> Lease:
+        deadline = now() + (self.nodes.timeout if timeout is None else timeout)
+        while True:
+            requested = now()
+            lease = Lease(self, grant(self.nodes, ttl, max(0.0, deadline - requested)), requested)
+            # A failover may have used up most of its time. Then it is left to expire, with nothing attached.
+            if lease.remaining > ttl / 3:
+                break
+        with self.changed:
+            if self._is_closed:
+                raise ValueError("The client is closed.")
+            self.leases[lease.id] = lease
+            self._schedule(lease, lease._due)
+            if not self._is_running:
+                threading.Thread(target=self._run, name="rustfs-leases", daemon=True).start()
+                self._is_running = True
+        return lease
+
+    def drop(self, number: int, reason: str) -> None:
+        """Stops renewing a lease, and reports it as lost."""
+        with self.changed:
+            if lease := self.leases.pop(number, None):
+                lease._reason = reason
+                lease._ended.set()
+            if not self.leases:
+                self.changed.notify()
+
+    def close(self) -> None:
+        with self.changed:
+            self._is_closed = True
+            numbers = list(self.leases)
+            for number in numbers:
+                self.drop(number, "ended when its client was closed")
+        # What cannot be revoked in this time expires.
+        deadline = now() + self.nodes.failover_timeout
+        for number in numbers:
+            if (rest := deadline - now()) > 0:
+                with contextlib.suppress(MetadataError):
+                    revoke(self.nodes, number, rest)
+
+    def _schedule(self, lease: Lease, due: float) -> None:
+        lease._due = due
+        if due < self._wakes:
+            self.changed.notify()
+
+    def _run(self) -> None:
+        with self.changed:
+            while self.leases:
+                self._renew()
+                self._wakes = min((min(lease._due, lease._expires) for lease in self.leases.values()), default=0)
+                self.changed.wait(max(0.0, self._wakes - now()))
+            self._close_streams(keeping=None)
+            self._is_running = False
+
+    def _renew(self) -> None:
+        time = now()
+        due: list[Lease] = []
+        for lease in list(self.leases.values()):
+            if lease._expires <= time:
+                self.drop(lease.id, lease._reason)
+            # Those that are nearly due come along, so that many leases need few messages.
+            elif lease._due <= time + (0 if lease._awaited else lease.ttl / 12):
+                due.append(lease)
+        if not due:
+            return
+        node = self.nodes.current
+        if late := next((lease._awaited for lease in due if lease._awaited), None):
+            self._late.add(late)
+            node = self.nodes.after(late)
+        if (stream := self._streams.get(node)) is None:
+            stream = self._streams[node] = _Stream(node)
+            threading.Thread(target=self._receive, args=(node, stream), name="rustfs-keep-alive", daemon=True).start()
+        for lease in due:
+            lease._awaited, lease._due = node, time + lease._patience
+        for start in range(0, len(due), _BATCH_COUNT_MAX):
+            stream.sent.append(time)
+            stream.requests.put(m.KeepAliveRequest(leases=[lease.id for lease in due[start : start + _BATCH_COUNT_MAX]]))
+
+    def _receive(self, node: Node, stream: _Stream) -> None:
+        cause = "the node ended the stream"
+        try:
+            for answer in Answers[m.KeepAliveResponse](node, stream.call):
+                with self.changed:
+                    self._note(answer, stream.sent.popleft())
+                    # Other calls move only to a node that has answered. During an election, all nodes are late.
+                    while self._late:
+                        self.nodes.leave(self._late.pop(), to=node)
+                    if node is self.nodes.current:
+                        self._close_streams(keeping=node)
+        except MetadataError as error:
+            cause = str(error)
+        stream.close()
+        with self.changed:
+            if self._streams.get(node) is stream:
+                del self._streams[node]
+            for lease in self.leases.values():
+                if lease._awaited is node:
+                    lease._reason = f"could not be renewed in time (last error: {cause})"
+                    self._schedule(lease, min(lease._due, now() + lease._patience / 5))
+
+    def _note(self, answer: m.KeepAliveResponse, sent: float) -> None:
+        for result in answer.results:
+            if not result.ttl_ms:
+                self.drop(result.lease, "has expired or was revoked")
+            elif (lease := self.leases.get(result.lease)) and not lease.is_lost:
+                lease._expires = max(lease._expires, sent + result.ttl_ms / 1000 * _TRUSTED_SHARE)
+                lease._awaited = None
+                self._schedule(lease, sent + result.ttl_ms / 1000 / 3)
+
+    def _close_streams(self, keeping: Node | None) -> None:
+        for node in list(self._streams):
+            if node is not keeping:
+                self._streams.pop(node).close()
