@@ -14,6 +14,14 @@ struct EncodedChanges: Sendable {
         let end: Int
 
         init(listed: ListedChange, end: Int) { (self.listed, self.end) = (listed, end) }
+
+        var withoutTags: ListedChange {
+            var listed = listed
+            listed.record.tags = []
+            return listed
+        }
+
+        func follows(_ position: CommitPosition?) -> Bool { position.map { $0 < listed.position } ?? true }
     }
 
     /// What a watcher is told of a change.
@@ -45,12 +53,14 @@ struct EncodedChanges: Sendable {
         do { return try message.serializedBytes() } catch { throw GRPCStatus.unencodable(error) }
     }
 
-    /// Those behind a position that a watcher is to see.
-    /// - Returns: nil: there are none.
-    func message(
-        after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
-    ) throws(GRPCStatus) -> GRPCEncodedMessage? {
-        var message = ByteBuffer()
+    var byteCount: Int { bytes.readableBytes }
+
+    /// Adds those behind a position that a watcher is to see to an unfinished message.
+    /// - Returns: their number.
+    func append(
+        to message: inout ByteBuffer, after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
+    ) throws(GRPCStatus) -> Int {
+        var count = 0
         // Whole changes that follow one another are copied together.
         var run = 0..<0
         func endRun(at end: Int) {
@@ -58,29 +68,45 @@ struct EncodedChanges: Sendable {
             run = end..<end
         }
         for change in changes {
-            let isNew = position.map { $0 < change.listed.position } ?? true
-            switch isNew ? try sight(change.listed.record) : .nothing {
+            switch change.follows(position) ? try sight(change.listed.record) : .nothing {
+            case .nothing:
+                endRun(at: change.end)
+                continue
             case .whole: run = run.lowerBound..<change.end
-            case .nothing: endRun(at: change.end)
             case .withoutTags:
                 endRun(at: change.end)
-                var listed = change.listed
-                listed.record.tags = []
-                message.writeBytes(try encode(listed))
+                message.writeBytes(try encode(change.withoutTags))
             }
+            count += 1
         }
         endRun(at: run.upperBound)
-        guard message.readableBytes > 0 else { return nil }
-        message.writeBytes(try Self.encode(progress))
-        return GRPCEncodedMessage(encoded: message)
+        return count
     }
 
-    /// Tells how far the feed has come.
-    var progress: RPCWatchResponse { .with { $0.position = RPCPosition(history: history, end) } }
+    /// Finishes a message that has all changes up to the end of this stretch, and leaves the buffer empty.
+    func finish(_ message: inout ByteBuffer) throws(GRPCStatus) -> GRPCEncodedMessage {
+        message.writeBytes(try Self.encode(.with { $0.position = RPCPosition(history: history, end) }))
+        return GRPCEncodedMessage(encoded: exchange(&message, with: ByteBuffer()))
+    }
+
+    /// The changes that `append` would add, for a watcher that encodes them itself.
+    func visible(
+        after position: CommitPosition?, _ sight: (ChangeRecord) throws(GRPCStatus) -> Sight
+    ) throws(GRPCStatus) -> [ListedChange] {
+        var visible: [ListedChange] = []
+        for change in changes where change.follows(position) {
+            switch try sight(change.listed.record) {
+            case .nothing: break
+            case .whole: visible.append(change.listed)
+            case .withoutTags: visible.append(change.withoutTags)
+            }
+        }
+        return visible
+    }
 }
 
 extension RPCChange {
-    fileprivate init(_ change: ListedChange, history: UInt64) {
+    init(_ change: ListedChange, history: UInt64) {
         let record = change.record
         self.init()
         position = RPCPosition(history: history, change.position)
@@ -92,6 +118,8 @@ extension RPCChange {
         if record.kind == .objectCreated { (size, etag) = (record.size, record.etag.unquoted) }
         tags = record.tags.map(RPCTag.init)
         actor = record.cause.actor
+        revision = record.revision
+        leaseEnded = record.cause.means == .lease
     }
 }
 

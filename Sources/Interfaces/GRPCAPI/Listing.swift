@@ -22,10 +22,11 @@ extension MetadataService {
             // Only before the first page can the right turn out to rest on what has changed: all pages are of one state.
             end = try await permitted(request) { request throws(S3Error) in
                 var remaining = message.limit == 0 ? UInt64.max : message.limit
-                let wanted = ListObjects(
+                var wanted = ListObjects(
                     bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
                     delimiter: Array(message.delimiter.utf8), startAfter: Array(message.startAfter.utf8),
                     maxKeys: Int(min(remaining, Self.pageKeyCountMax)), moment: request.moment, read: request.read)
+                wanted.detail = message.withBodies ? .contents : .stamps
                 var unknown: S3Error?
                 let end = try await request.answering { () async throws(EngineError) in
                     try await engine.listAllObjects(wanted) { page in
@@ -34,7 +35,7 @@ extension MetadataService {
                             return 0
                         }
                         remaining -= UInt64(page.objects.count + page.commonPrefixes.count)
-                        do throws(GRPCStatus) { try await writer.write(RPCListObjectsResponse(page)) } catch {
+                        do throws(GRPCStatus) { try await write(page, listedBy: request, to: writer) } catch {
                             failure = error
                             return 0
                         }
@@ -47,6 +48,39 @@ extension MetadataService {
         }
         if let failure { throw failure }
         if let end { try await writer.write(.with { $0.position = end }) }
+    }
+
+    /// In one message, unless the bodies need more.
+    private func write(
+        _ page: ListObjectsPage, listedBy request: ClientRequest, to writer: GRPCResponseWriter<RPCListObjectsResponse>
+    ) async throws(GRPCStatus) {
+        var (message, byteCount) = (RPCListObjectsResponse(), 0)
+        var folders = page.commonPrefixes[...]
+        for (place, object) in page.objects.enumerated() {
+            if byteCount >= Self.fullMessageByteCount {
+                // A client may resume after the greatest name of any message.
+                let earlier = folders.prefix { $0.lexicographicallyPrecedes(object.key.bytes) }
+                folders.removeFirst(earlier.count)
+                message.commonPrefixes = earlier.map { String(decoding: $0, as: UTF8.self) }
+                try await writer.write(message)
+                (message, byteCount) = (RPCListObjectsResponse(), 0)
+            }
+            var entry = RPCListObjectsResponse.Entry()
+            (entry.key, entry.etag) = (object.key.description, object.etag.unquoted)
+            (entry.size, entry.modifiedMs) = (object.size, object.lastModifiedMilliseconds)
+            (entry.revision, entry.lease) = (page.stamps[place].revision, page.stamps[place].lease)
+            do throws(S3Error) {
+                if !page.contents.isEmpty,
+                    let content = try await content(of: page.contents[place], key: object.key.bytes, listedBy: request)
+                {
+                    entry.content = content
+                    byteCount += page.contents[place].contentByteCount
+                }
+            } catch { throw GRPCStatus(error) }
+            message.objects.append(entry)
+        }
+        message.commonPrefixes = folders.map { String(decoding: $0, as: UTF8.self) }
+        try await writer.write(message)
     }
 
     func listObjectVersions(
@@ -105,21 +139,7 @@ extension RPCListObjectVersionsResponse {
                 $0.etag = version.isDeleteMarker ? "" : version.object.etag.unquoted
                 $0.size = version.object.size
                 $0.modifiedMs = version.object.lastModifiedMilliseconds
-            }
-        }
-        commonPrefixes = page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) }
-    }
-}
-
-extension RPCListObjectsResponse {
-    fileprivate init(_ page: ListObjectsPage) {
-        self.init()
-        objects = page.objects.map { object in
-            .with {
-                $0.key = object.key.description
-                $0.etag = object.etag.unquoted
-                $0.size = object.size
-                $0.modifiedMs = object.lastModifiedMilliseconds
+                $0.revision = version.revision
             }
         }
         commonPrefixes = page.commonPrefixes.map { String(decoding: $0, as: UTF8.self) }

@@ -2,12 +2,11 @@ import Authorization
 import Engines
 import GRPCServer
 import MetadataState
+import NIOCore
 import SwiftProtobuf
 
 extension MetadataService {
     private static var progressMillisecondsDefault: UInt64 { 10_000 }
-    /// Changes that follow one another faster share a message: each costs more than its changes.
-    private static var messageMillisecondsMin: UInt64 { 10 }
 
     func watch(
         _ message: RPCWatchRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCWatchResponse>
@@ -38,43 +37,44 @@ extension MetadataService {
         // The first message comes at once.
         var written: ContinuousClock.Instant?
         var isAtEnd = false
+        var pace = WatchPace()
+        let publication = coordinator.engine.publication
         while true {
             // How a bucket has gone is told first: that is among the changes that are read after it was missed.
             // What other watchers have read may be older than that.
             let missing = watcher.missingBucket
-            let next = try await nextChanges(changes, mayShare: isAtEnd && missing == nil)
+            let stretches = try await nextChanges(changes, mayShare: isAtEnd && missing == nil)
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
-            if let told = try next.message(after: changes.after, watcher.sight) {
-                try await writer.write(told)
+            let count =
+                message.withBodies
+                ? try await watcher.tellWithBodies(stretches, after: changes.after, to: writer)
+                : try await watcher.tell(stretches, after: changes.after, to: writer)
+            pace.found(count)
+            let last = stretches[stretches.count - 1]
+            let end = max(last.end, changes.after ?? last.end)
+            if count > 0 {
                 written = .now
             } else if (written?.millisecondsAgo ?? interval) >= interval {
-                try await writer.write(next.progress)
+                try await writer.write(.with { $0.position = RPCPosition(history: last.history, end) })
                 written = .now
             }
-            changes.after = max(next.end, changes.after ?? next.end)
-            (changes.history, isAtEnd) = (next.history, next.isLast)
+            (changes.after, changes.history, isAtEnd) = (end, last.history, last.isLast)
             guard !Task.isCancelled else { throw GRPCStatus(.cancelled, "The call has ended.") }
             guard isAtEnd else { continue }
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
-            if let pause = written?.millisecondsAgo, pause < Self.messageMillisecondsMin {
-                try? await Task.sleep(for: .milliseconds(Self.messageMillisecondsMin - pause))
-                // Under load there is more by now, and to wait for it would cost two tasks.
-                if appliedIndex > next.end.index { continue }
-            }
-            let silence = written?.millisecondsAgo ?? 0
-            await engine.awaitChange(
-                after: next.end.index,
-                milliseconds: min(interval - min(silence, interval), Watcher<Engine>.decisionMilliseconds))
+            let patience = min(interval - min(written?.millisecondsAgo ?? 0, interval), Watcher<Engine>.decisionMilliseconds)
+            await publication.wait(beyond: last.end.index, pace: pace, until: .now + .milliseconds(patience))
         }
     }
 
-    private func nextChanges(_ request: ListChanges, mayShare: Bool) async throws(GRPCStatus) -> EncodedChanges {
+    /// At least one stretch.
+    private func nextChanges(_ request: ListChanges, mayShare: Bool) async throws(GRPCStatus) -> [EncodedChanges] {
         if mayShare, let position = request.after,
             let changes = await changeTail.next(after: position, history: request.history, from: engine)
         {
-            return try changes.get()
+            return changes
         }
         let page: ListChangesPage
         do throws(EngineError) { page = try await engine.listChanges(request) } catch {
@@ -84,7 +84,7 @@ extension MetadataService {
             let oldest = kept.changes.first?.position.index ?? kept.end.index + 1
             throw GRPCStatus(S3Error(error), metadata: ["oldest_index": "\(oldest)"])
         }
-        return try EncodedChanges(page)
+        return [try EncodedChanges(page)]
     }
 }
 
@@ -165,9 +165,52 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         decided = .now
     }
 
-    func sight(of record: ChangeRecord) throws(GRPCStatus) -> EncodedChanges.Sight {
+    /// Writes the changes behind a position that the caller is to see. - Returns: their number.
+    func tell(
+        _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>
+    ) async throws(GRPCStatus) -> Int {
+        var (message, count) = (ByteBuffer(), 0)
+        for (place, stretch) in stretches.enumerated() {
+            count += try stretch.append(to: &message, after: position, sight)
+            if message.readableBytes > (place == stretches.count - 1 ? 0 : MetadataService<Engine>.fullMessageByteCount) {
+                try await writer.write(try stretch.finish(&message))
+            }
+        }
+        return count
+    }
+
+    /// As `tell`. The feed keeps no bodies, so they are read from the present state.
+    func tellWithBodies(
+        _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>
+    ) async throws(GRPCStatus) -> Int {
+        var count = 0
+        for stretch in stretches {
+            var rest = try stretch.visible(after: position, sight)[...]
+            count += rest.count
+            while !rest.isEmpty {
+                var message = RPCWatchResponse()
+                do throws(S3Error) {
+                    for version in try await service.versions(madeBy: rest) {
+                        let listed = rest.removeFirst()
+                        var change = RPCChange(listed, history: stretch.history)
+                        if let version, let request = requests[listed.record.bucketID],
+                            let content = try await service.content(of: version, key: listed.record.key, listedBy: request)
+                        {
+                            change.content = content
+                        }
+                        message.changes.append(change)
+                        message.position = RPCPosition(history: stretch.history, rest.isEmpty ? stretch.end : listed.position)
+                    }
+                } catch { throw GRPCStatus(error) }
+                try await writer.write(message)
+            }
+        }
+        return count
+    }
+
+    private func sight(of record: ChangeRecord) throws(GRPCStatus) -> EncodedChanges.Sight {
         guard kinds.isEmpty || kinds.contains(RPCChange.Kind(record.kind)),
-            prefixes.contains(where: { record.key.starts(with: $0) })
+            prefixes.contains(where: { $0.isEmpty || record.key.starts(with: $0) })
         else { return .nothing }
         guard let place = requests.index(forKey: record.bucketID) else {
             guard goesOn, names.contains(record.bucket) else { return .nothing }

@@ -6,11 +6,12 @@ import Synchronization
 package final class EnginePublication: Sendable {
     /// `nil` once the engine is closed.
     private let current: Mutex<EngineView?>
-    private let bell = ViewBell()
+    private let bell: ViewBell
     private let isWithheld = Atomic<Bool>(false)
 
     package init(_ view: EngineView) {
         current = Mutex(view)
+        bell = ViewBell(index: view.applied.index)
     }
 
     /// - Throws: `.unavailable` after `close`, and while the views are withheld.
@@ -41,15 +42,18 @@ package final class EnginePublication: Sendable {
             defer { if current != nil { current = view } }
             return current
         }
+        if old != nil { bell.ring(view.applied.index) }
         _ = consume old
-        bell.ring()
     }
 
     /// Returns when the newest view shows more than this entry, or the engine is closed, or the task cancelled.
     package func wait(beyond index: UInt64) async {
-        while !Task.isCancelled, let applied = appliedIndex, applied <= index {
-            await bell.wait { self.appliedIndex != applied }
-        }
+        if let applied = appliedIndex, applied <= index { await wait(beyond: index, pace: WatchPace()) }
+    }
+
+    /// As the other, but no sooner than the pace allows, even if the view is there already. Also returns soon after the deadline.
+    package func wait(beyond index: UInt64, pace: WatchPace, until deadline: ContinuousClock.Instant? = nil) async {
+        await bell.wait(beyond: index, isPrompt: pace.isPrompt, until: deadline)
     }
 
     /// Publishes the state after a commit with these effects.
@@ -66,6 +70,6 @@ package final class EnginePublication: Sendable {
             return current
         }
         _ = consume old
-        bell.ring()
+        bell.ring(.max)
     }
 }
