@@ -53,13 +53,14 @@ import Testing
                 .with { $0.listServices = "" }, .with { $0.fileContainingSymbol = "grpc.health.v1.Health.Check" },
                 .with { $0.fileByFilename = "grpc/reflection/v1/reflection.proto" },
                 .with { $0.fileContainingSymbol = "none" }, Question(),
+                .with { $0.fileContainingSymbol = "google.rpc.ErrorInfo" },
             ]
             for question in questions { try client.send(TestClient.framed(question), on: id) }
             client.send(ByteBuffer(), on: id, endStream: true)
             let answers = try await client.answer(to: id).messages.map { try decode($0, as: Answer.self) }
             #expect(answers.map(\.originalRequest) == questions)
             #expect(answers[0].listServicesResponse.service.map(\.name).contains("grpc.health.v1.Health"))
-            for (answer, name) in [(answers[1], "health"), (answers[2], "reflection")] {
+            for (answer, name) in [(answers[1], "health"), (answers[2], "reflection"), (answers[5], "google/rpc")] {
                 let files = answer.fileDescriptorResponse.fileDescriptorProto
                 #expect(try Google_Protobuf_FileDescriptorProto(serializedBytes: try #require(files.first)).name.contains(name))
             }

@@ -66,6 +66,8 @@ struct FormatDocumentTests {
                 ("members in a list at most", MembershipLimits.listCountMax),
                 ("bytes of an address at most", Member.addressByteCountMax),
                 ("bytes of words at most", CommandAnswer.textByteCountMax),
+                ("leases in a question or answer at most", LeaseQuestion.countMax),
+                ("bytes of a question or answer at most", PeerMessage.Limits.leaseByteCountMax),
             ]),
         Table(
             document: "peer-messages.md", header: ["command", "code"],

@@ -28,6 +28,8 @@ package enum Action: UInt16, CaseIterable, Sendable {
         updateBucketMetadataJournalTableConfiguration
     // s3: MinIO's own, on buckets.
     case forceDeleteBucket, getBucketQOS, listenBucketNotification, listenNotification, putBucketQOS
+    // s3: our own, on buckets. The first reveals descriptions of bodies, so `s3:List*` must not match its name.
+    case readReleasedBodies, acknowledgeReleasedBodies
     // s3: on the account, and on what only AWS has.
     case associateAccessGrantsIdentityCenter, createAccessGrant, createAccessGrantsInstance, createAccessGrantsLocation,
         createAccessPoint, createAccessPointForObjectLambda, createJob, createMultiRegionAccessPoint,

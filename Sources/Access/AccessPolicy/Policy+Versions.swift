@@ -11,6 +11,12 @@ extension Policy {
         }
         return nil
     }
+
+    /// The same for cluster version 10. It matters only for a bucket's policy, because the others may name unknown actions.
+    package var newerThanVersion10: String? {
+        let added: [Action?] = [.readReleasedBodies, .acknowledgeReleasedBodies]
+        return statements.flatMap(\.actionNames).first { added.contains(Action(name: $0)) }.map { "the action \($0)" }
+    }
 }
 
 extension Statement {
@@ -32,7 +38,7 @@ extension Statement {
     private static func isNew(action name: String) -> Bool {
         switch Action(name: name) {
         case .forceDeleteBucket?, .getBucketQOS?, .listenBucketNotification?, .listenNotification?, .putBucketQOS?,
-            .putObjectFanOut?,
+            .putObjectFanOut?, .readReleasedBodies?, .acknowledgeReleasedBodies?,
             .resetBucketReplicationState?:
             true
         case .some: false

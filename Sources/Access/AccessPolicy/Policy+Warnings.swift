@@ -38,6 +38,7 @@ extension Action {
         "s3:headobject": .getObject, "s3:copyobject": .putObject, "s3:createmultipartupload": .putObject,
         "s3:uploadpart": .putObject, "s3:uploadpartcopy": .putObject, "s3:completemultipartupload": .putObject,
         "s3:deletebucketcors": .putBucketCORS, "s3:deletebuckettagging": .putBucketTagging,
+        "s3:listreleasedbodies": .readReleasedBodies,
     ]
 
     /// The action of the operation with that name, or else the one that is at most two typing errors away.

@@ -54,6 +54,13 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
                 "ListMultipartUploads": .unary(listMultipartUploads),
                 "Commit": .unary(commit),
                 "Watch": GRPCMethod.serverStream(watch).endless,
+                "ListReleasedBodies": .unary(listReleasedBodies),
+                "AcknowledgeReleasedBodies": .unary(acknowledgeReleasedBodies),
+                "GrantLease": .unary(grantLease),
+                "KeepAlive": GRPCMethod.stream(keepAlive).endless,
+                "RevokeLease": .unary(revokeLease),
+                "GetLease": .unary(getLease),
+                "GetFeatures": .unary(getFeatures),
             ])
     }
 

@@ -10,6 +10,16 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
     /// - Returns: nil when the client has sent its last one.
     package func next() async throws(GRPCStatus) -> Request? {
         guard let bytes = try await stream.next() else { return nil }
+        return try decode(bytes)
+    }
+
+    /// The next message if it has already arrived, for handlers that work in batches. After nil, go on with `next`.
+    package func nextAtHand() throws(GRPCStatus) -> Request? {
+        guard stream.isInLoop, let bytes = try stream.connection.nextMessage(of: stream.call)?.get() else { return nil }
+        return try decode(bytes)
+    }
+
+    private func decode(_ bytes: ByteBuffer) throws(GRPCStatus) -> Request {
         if let refusal = stream.call.method?.shape?.refusal(of: bytes) { throw refusal }
         return try Request(decoding: bytes)
     }
@@ -38,7 +48,7 @@ struct GRPCStream: Sendable {
     let connection: GRPCConnection
     let call: GRPCCall
 
-    private var isInLoop: Bool { connection.loop.eventLoop.inEventLoop }
+    fileprivate var isInLoop: Bool { connection.loop.eventLoop.inEventLoop }
 
     func next() async throws(GRPCStatus) -> ByteBuffer? {
         if isInLoop, let result = connection.nextMessage(of: call) { return try result.get() }

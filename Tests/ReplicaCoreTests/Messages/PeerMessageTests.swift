@@ -55,6 +55,8 @@ struct PeerMessageTests {
             .forwardAnswer(ForwardAnswer(term: Term(3), start: 4, sequence: 5, result: .appended(first: LogIndex(8)))),
             .progress(LeaderProgress(term: Term(3), durable: LogIndex(8), everywhere: LogIndex(7))),
             .awaitProgress(AwaitProgress(term: Term(3), everywhere: LogIndex(8))),
+            question(leaseCount: 2), .leaseAnswer(number: 6, nil),
+            .leaseAnswer(number: 6, LeaseAnswer(times: [LeaseTime(ttlMilliseconds: 9, remainingMilliseconds: 8)])),
             .snapshotOffer(
                 SnapshotOffer(
                     term: Term(3), mark: SnapshotMark(index: LogIndex(9), term: Term(2), configuration: configuration),
@@ -82,6 +84,11 @@ struct PeerMessageTests {
         } + SnapshotAnswer.Result.allCases.map { .snapshotAnswer(SnapshotAnswer(id: id, result: $0)) }
         + MessageRefusal.allCases.map { .refusal($0) }
         + CommandMessageCases.messages + [.store(StoreReport()), .store(storeReport)]
+
+    static func question(leaseCount: Int) -> PeerMessage {
+        let leases = Array(repeating: LeaseReference(7, account: "a", holder: "hh"), count: leaseCount)
+        return .leaseQuestion(number: 6, LeaseQuestion(renews: true, leases: leases))
+    }
 
     static var storeReport: StoreReport {
         var report = StoreReport()
@@ -120,6 +127,12 @@ struct PeerMessageTests {
         var bytes = envelope.encoded()
         bytes[2] = 1
         #expect(throws: DecodingFault.invalid(field: "cluster")) { try PeerEnvelope(decoding: bytes) }
+    }
+
+    @Test("A question about too many leases is refused")
+    func tooManyLeases() {
+        let bytes = Self.envelope(Self.question(leaseCount: LeaseQuestion.countMax + 1)).encoded()
+        #expect(throws: DecodingFault.invalid(field: "leases")) { try PeerEnvelope(decoding: bytes) }
     }
 
     @Test("Every cut is refused, and so is a byte too many")

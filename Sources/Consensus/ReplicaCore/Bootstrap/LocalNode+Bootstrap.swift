@@ -16,7 +16,7 @@ extension LocalNode {
             if case .bootstrapping(let bootstrap) = phase { send(.bootstrap(bootstrap.report), to: sender) }
         case .refusal(let refusal): refused(refusal, by: sender)
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotRequest, .snapshotChunk, .snapshotAnswer, .command,
-            .clockRequest, .clockAnswer,
+            .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
             .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store:
             break
         }

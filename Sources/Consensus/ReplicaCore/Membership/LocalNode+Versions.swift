@@ -1,7 +1,12 @@
-import MetadataState
-import Raft
+package import MetadataState
+package import Raft
 
 extension LocalNode {
+    /// The newest cluster version that the node knows; nil: it has not said.
+    package func supportedVersion(of peer: NodeID) -> ClusterVersion? {
+        peer == id ? settings.version : peers[peer]?.status?.version
+    }
+
     /// The newest cluster version that all members know; nil: one of them has not said which it knows. If it is above the cluster's,
     /// the leader is about to raise that, or has proposed to.
     var commonVersion: ClusterVersion? {

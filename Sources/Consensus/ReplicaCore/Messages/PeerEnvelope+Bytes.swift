@@ -62,6 +62,8 @@ extension PeerMessage {
         case forwardAnswer = 17
         case progress = 18
         case awaitProgress = 19
+        case leaseQuestion = 20
+        case leaseAnswer = 21
         case snapshotOffer = 32
         case snapshotRequest = 33
         case snapshotChunk = 34
@@ -85,6 +87,8 @@ extension PeerMessage {
         package static let entryCountMax = 65536
         /// Bytes of one entry or command.
         package static let payloadByteCountMax = 64 << 20
+        /// Bytes of a question about leases, or of its answer: 2 KiB for each lease.
+        package static let leaseByteCountMax = 2 << 20
         package static let founderCountMax = MembershipLimits.listCountMax
     }
 
@@ -98,7 +102,7 @@ extension PeerMessage {
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
         case .store: 64
-        case .health: 128
+        case .health, .leaseQuestion, .leaseAnswer: 128
         case .commandAnswer: CommandAnswer.textByteCountMax
         }
     }

@@ -18,6 +18,12 @@ extension BytesReader {
                     term: try readTerm(), durable: try readIndex("durable"), everywhere: try readIndex("everywhere")))
         case .awaitProgress:
             return .awaitProgress(AwaitProgress(term: try readTerm(), everywhere: try readIndex("everywhere")))
+        case .leaseQuestion:
+            return .leaseQuestion(number: try readUInt64(), try readLeases(LeaseQuestion.self) { $0.leases.count })
+        case .leaseAnswer:
+            let number = try readUInt64()
+            guard try readBool("has answer") else { return .leaseAnswer(number: number, nil) }
+            return .leaseAnswer(number: number, try readLeases(LeaseAnswer.self) { $0.times.count })
         case .snapshotOffer: return .snapshotOffer(try readOffer())
         case .snapshotRequest:
             return .snapshotRequest(SnapshotRequest(id: try readSnapshotID(), chunk: try readUInt64()))
@@ -47,6 +53,16 @@ extension BytesReader {
         case .digestAnswer: return .digestAnswer(try readDigestAnswer())
         case .store: return .store(try readStoreReport())
         }
+    }
+
+    private mutating func readLeases<Record: FieldRecord>(_: Record.Type, count: (Record) -> Int) throws(DecodingFault)
+        -> Record
+    {
+        let bytes = try readBlob("leases", max: PeerMessage.Limits.leaseByteCountMax)
+        let record: Record
+        do { record = try unsafe Record.decode(bytes.span.bytes) } catch { throw .invalid(field: "leases") }
+        guard count(record) <= LeaseQuestion.countMax else { throw .invalid(field: "leases") }
+        return record
     }
 
     private mutating func readBodyReport() throws(DecodingFault) -> BodyReport {
@@ -103,7 +119,7 @@ extension BytesReader {
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
-            .clockRequest, .clockAnswer,
+            .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
             .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace,
             .health:
             preconditionFailure("a kind that is not of the core")

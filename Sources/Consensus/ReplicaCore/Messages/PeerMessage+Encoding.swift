@@ -16,6 +16,15 @@ extension [UInt8] {
             append(.awaitProgress)
             appendLittleEndian(request.term.rawValue)
             appendLittleEndian(request.everywhere.rawValue)
+        case .leaseQuestion(let number, let question):
+            append(.leaseQuestion)
+            appendLittleEndian(number)
+            appendBlob(question.encode())
+        case .leaseAnswer(let number, let answer):
+            append(.leaseAnswer)
+            appendLittleEndian(number)
+            append(answer == nil ? 0 : 1)
+            if let answer { appendBlob(answer.encode()) }
         case .snapshotOffer(let offer): append(offer)
         case .snapshotRequest(let request):
             append(.snapshotRequest)

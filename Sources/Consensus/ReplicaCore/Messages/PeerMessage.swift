@@ -54,6 +54,10 @@ package enum PeerMessage: Hashable, Sendable {
     /// Bytes that the sender's disk has left, for operators.
     case freeSpace(UInt64)
     case health(HealthReport)
+    /// For the leader's `LeaseKeeper`. The driver exchanges these two; the replica takes no notice of them.
+    case leaseQuestion(number: UInt64, LeaseQuestion)
+    /// Nil: the sender cannot answer now.
+    case leaseAnswer(number: UInt64, LeaseAnswer?)
 
     /// On which connection it travels: bulk must not delay heartbeats.
     package enum Lane: UInt8, Hashable, Sendable, CaseIterable {
@@ -65,6 +69,7 @@ package enum PeerMessage: Hashable, Sendable {
         // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
+        case .leaseQuestion, .leaseAnswer: .log
         case .raft, .clockRequest, .clockAnswer, .health: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,

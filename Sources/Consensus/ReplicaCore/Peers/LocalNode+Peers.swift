@@ -13,6 +13,12 @@ extension LocalNode {
         return PeerEnvelope(cluster: cluster, from: identity, to: peer, toIncarnation: incarnation, message: message)
     }
 
+    /// Whether a member has sent it to this very node.
+    package func isFromMember(_ envelope: PeerEnvelope) -> Bool {
+        isMember && envelope.to == id && refusal(of: envelope) == nil
+            && core.configuration.members.hasSorted(envelope.from.node)
+    }
+
     /// Why nothing of a message is looked at: it was said by, or to, a disk that is another one by now.
     func refusal(of envelope: PeerEnvelope) -> MessageRefusal? {
         if let theirs = envelope.cluster, let cluster, theirs != cluster { return .wrongCluster }

@@ -154,6 +154,7 @@ package struct Replica: Sendable {
         case .raft(let term, let body): local.step(Message(from: sender, to: local.id, term: term, body))
         case .forward(let forward): proposals.receive(forward, from: sender, &local)
         case .forwardAnswer(let answer): proposals.receive(answer, &local)
+        case .leaseQuestion, .leaseAnswer: break
         case .clockRequest(let request): local.answer(request, from: sender)
         case .clockAnswer(let answer): local.take(answer, from: sender)
         case .progress(let progress): proposals.receive(progress, &local)

@@ -17,9 +17,8 @@ package final class Coordinator: Sendable {
     package func releasedBodies(
         of bucket: BucketReference, after id: UInt64, countMax: Int
     ) async throws(EngineError) -> (bodies: [ReleasedBody], queueLength: UInt64) {
-        let read = try await engine.awaitRead(.linearizable)
-        guard engine.canStore(.coordination) else { throw .olderMembers }
-        return try await engine.scan(read) { reader throws(MetadataReadError) in
+        try await engine.requireCoordination()
+        return try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
             try reader.metadata.releasedBodies(
                 of: bucket.name, account: try reader.bucket(bucket).owner.canonicalID, after: id, countMax: countMax)
         }
@@ -68,7 +67,7 @@ package final class Coordinator: Sendable {
                 try reader.metadata.coordination()
             }
             guard state?.censusKey.isEmpty == false else { return }
-            try await engine.write(CountExternalBodies())
+            try await engine.writeUntilCancelled(CountExternalBodies())
             try? await Task.sleep(for: min(start.duration(to: .now) * 2, .seconds(1)))
         }
     }
@@ -80,7 +79,7 @@ package final class Coordinator: Sendable {
             let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
                 try reader.metadata.expiredRequests(from: key, at: passed)
             }
-            if !found.requests.isEmpty { try await engine.write(ForgetRequests(requests: found.requests)) }
+            if !found.requests.isEmpty { try await engine.writeUntilCancelled(ForgetRequests(requests: found.requests)) }
             next = found.next
             try? await Task.sleep(for: min(start.duration(to: .now), .seconds(1)))
         }

@@ -2,6 +2,11 @@ package import MetadataState
 
 /// Carries questions about leases from any node of a cluster to its leader, outside the log.
 package protocol LeaderLink: Sendable {
+    /// Changes with every election.
+    var leaderTerm: UInt64 { get }
+    /// Below `ClusterVersion.coordination`: whether no member seems to keep the leader from raising the version.
+    var expectsCoordination: Bool { get }
+
     /// Asks once. - Returns: nil if no answer came, for example because the leader has changed. Asking again does no harm.
     func ask(_ question: LeaseQuestion) async -> LeaseAnswer?
     /// Sets who answers the other nodes' questions here.

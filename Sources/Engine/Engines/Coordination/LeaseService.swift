@@ -4,9 +4,6 @@ import Synchronization
 
 /// Takes keep-alives on every node, and runs the `LeaseKeeper` on the one in charge.
 package final class LeaseService: Sendable {
-    private typealias Outcome = Result<[LeaseTime], EngineError>
-    private typealias Waiter = (leases: [LeaseReference], caller: CheckedContinuation<Outcome, Never>)
-
     private static let timeout = Duration.seconds(10)
     /// Between two questions. The keep-alives that arrive meanwhile share the next one.
     private static let pause = Duration.milliseconds(25)
@@ -15,10 +12,12 @@ package final class LeaseService: Sendable {
     private let logger: Logger
     private let isInCharge: @Sendable () -> Bool
     private let start = ContinuousClock.now
-    /// Locked while it reads, so only the engine's read threads and `run` touch it.
+    /// Locked while it reads, so event loops must not touch it.
     private let keeper = Mutex<LeaseKeeper?>(nil)
-    /// Nil while no task is sending them.
-    private let waiters = Mutex<[Waiter]?>(nil)
+    /// In which the keeper began.
+    private let keeperTerm = Atomic<UInt64>(0)
+    private let keepAlives = LeaseQueue(pause: LeaseService.pause)
+    private let inquiries = LeaseQueue(pause: .zero)
     private let renewals = Atomic<Int>(0)
 
     package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
@@ -34,51 +33,26 @@ package final class LeaseService: Sendable {
 
     /// Each lease that still exists then lasts for at least its time to live, counted from the start of this call.
     package func keepAlive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
-        try check(leases)
+        try await check(leases)
         renewals.add(leases.count, ordering: .relaxed)
-        let outcome: Outcome = await withCheckedContinuation { caller in
-            let isFirst = waiters.withLock { waiters in
-                if waiters?.append((leases, caller)) != nil { return false }
-                waiters = [(leases, caller)]
-                return true
-            }
-            if isFirst { Task { await sendKeepAlives() } }
-        }
-        return try outcome.get()
+        return try await keepAlives.times(of: leases) { await self.ask(LeaseQuestion(renews: true, leases: $0)) }.get()
     }
 
     package func timeToLive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
-        try check(leases)
-        return try await ask(LeaseQuestion(renews: false, leases: leases)).get()
+        try await check(leases)
+        return try await inquiries.times(of: leases) { await self.ask(LeaseQuestion(renews: false, leases: $0)) }.get()
     }
 
-    private func check(_ leases: [LeaseReference]) throws(EngineError) {
-        guard engine.canStore(.coordination) else { throw .olderMembers }
-        guard leases.count > LeaseQuestion.countMax else { return }
-        throw EngineError(.invalidArgument, "a call can name at most \(LeaseQuestion.countMax) leases")
-    }
-
-    private func sendKeepAlives() async {
-        while let taken = waiters.withLock({ exchange(&$0, with: $0?.isEmpty == false ? [] : nil) }), !taken.isEmpty {
-            let leases = taken.flatMap(\.leases)
-            var outcome = Outcome.success([])
-            for first in stride(from: 0, to: leases.count, by: LeaseQuestion.countMax) {
-                guard case .success(let times) = outcome else { break }
-                let question = LeaseQuestion(renews: true, leases: Array(leases[first...].prefix(LeaseQuestion.countMax)))
-                outcome = await ask(question).map { times + $0 }
-            }
-            var first = 0
-            for (leases, caller) in taken {
-                caller.resume(returning: outcome.map { Array($0[first..<first + leases.count]) })
-                first += leases.count
-            }
-            if leases.count < LeaseQuestion.countMax { try? await Task.sleep(for: Self.pause) }
+    private func check(_ leases: [LeaseReference]) async throws(EngineError) {
+        guard leases.count <= LeaseQuestion.countMax else {
+            throw EngineError(.invalidArgument, "a call can name at most \(LeaseQuestion.countMax) leases")
         }
+        if !engine.canStore(.coordination) { try await engine.requireCoordination() }
     }
 
-    private func ask(_ question: LeaseQuestion) async -> Outcome {
+    private func ask(_ question: LeaseQuestion) async -> LeaseQueue.Outcome {
         let end = ContinuousClock.now + Self.timeout
-        while ContinuousClock.now < end, !Task.isCancelled {
+        while ContinuousClock.now < end {
             let answer = await isInCharge() ? answer(question) : engine.leaderLink?.ask(question)
             if let answer, answer.times.count == question.leases.count { return .success(answer.times) }
             do throws(EngineError) { _ = try engine.publication.view() } catch { return .failure(error) }
@@ -89,6 +63,11 @@ package final class LeaseService: Sendable {
 
     // MARK: The node in charge
 
+    private var term: UInt64 { engine.leaderLink?.leaderTerm ?? 0 }
+
+    /// A node that is elected again starts a new epoch too, because nobody could renew a lease while there was no leader.
+    private var isKeeping: Bool { isInCharge() && term == keeperTerm.load(ordering: .relaxed) }
+
     private func answer(_ question: LeaseQuestion) async -> LeaseAnswer? {
         let found = try? await engine.scan(.linearizable) {
             [self] reader throws(MetadataReadError) -> (answer: LeaseAnswer, confirmation: KeepLeases?)? in
@@ -96,12 +75,17 @@ package final class LeaseService: Sendable {
             if try reader.metadata.coordination()?.leaseCount ?? 0 == 0 {
                 return (LeaseAnswer(times: question.leases.map { _ in LeaseTime() }), nil)
             }
+            guard isKeeping else { return nil }
             return try keeper.withLock { keeper throws(MetadataReadError) in
                 try keeper?.answer(question, reader.metadata, now: now)
             }
         }
         guard let confirmation = found?.confirmation else { return found?.answer }
-        do throws(EngineError) { try await engine.write(confirmation) } catch { return nil }
+        do throws(EngineError) { try await engine.write(confirmation) } catch {
+            // Other keep-alives are stuck behind this question. The epoch ends, so that their leases do not run out meanwhile.
+            if question.renews, error.code != .preconditionFailed { keeper.withLock { $0 = nil } }
+            return nil
+        }
         return found?.answer
     }
 
@@ -132,10 +116,11 @@ package final class LeaseService: Sendable {
 
     /// One epoch.
     private func keep() async throws(EngineError) {
-        let epoch = try await engine.write(ClaimLeases())
+        keeperTerm.store(term, ordering: .relaxed)
+        let epoch = try await engine.writeUntilCancelled(ClaimLeases())
         keeper.withLock { $0 = LeaseKeeper(epoch: epoch, now: now) }
         defer { keeper.withLock { $0 = nil } }
-        while !Task.isCancelled, isInCharge() {
+        while !Task.isCancelled, isKeeping {
             let step = try await engine.scan(.eventual) { [self] reader throws(MetadataReadError) in
                 try keeper.withLock { keeper throws(MetadataReadError) in
                     try keeper?.step(reader.metadata, now: now) ?? .deposed
@@ -144,7 +129,12 @@ package final class LeaseService: Sendable {
             switch step {
             case .rest: try? await Task.sleep(for: .milliseconds(LeaseKeeper.slotMilliseconds))
             case .again: continue
-            case .write(let request): _ = try await engine.write(.change(request.change)).get()
+            case .write(let request):
+                do throws(EngineError) { try await engine.writeUntilCancelled(request) } catch {
+                    // Keep-alives need no space, but a new epoch would.
+                    guard error.code == .noSpace else { throw error }
+                    try? await Task.sleep(for: .milliseconds(100))
+                }
             case .deposed: return
             }
         }

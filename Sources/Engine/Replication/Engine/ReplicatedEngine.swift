@@ -146,7 +146,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     package var time: TimeBounds { clocks.time }
     package var hasOneClock: Bool { clocks.isAlone }
-    package var leaderLink: (any LeaderLink)? { nil }
+    package var leaderLink: (any LeaderLink)? { node }
 
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
     package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }

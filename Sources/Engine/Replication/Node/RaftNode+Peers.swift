@@ -37,7 +37,10 @@ extension RaftNode: PeerTransportDelegate {
 
     package func received(_ body: ByteBuffer, from peer: PeerIdentity, lane: PeerLane, version: UInt16) -> Bool {
         guard let envelope = PeerEnvelope(body, from: peer, logger) else { return false }
-        handle(.received(envelope))
+        switch envelope.message {
+        case .leaseQuestion, .leaseAnswer: takeLeaseMessage(envelope)
+        default: handle(.received(envelope))
+        }
         return true
     }
 

@@ -37,6 +37,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case joined(Result<ClusterID, NodeIdentityError>)
         /// From the loop of the snapshot lane.
         indirect case chunk(PeerEnvelope)
+        indirect case leaseMessage(PeerMessage, to: NodeID)
     }
 
     private struct Inbox {
@@ -71,6 +72,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let fetchThread: NIOThreadPool
     let snapshotThread: NIOThreadPool
     let storeChecks = StoreChecks()
+    let leaseCalls = Mutex(LeaseCalls())
     let metrics: ReplicationMetrics
     let bodies: BodyExchange
     private let group: MultiThreadedEventLoopGroup
@@ -222,7 +224,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case .propose(_, _, _, _, let caller): caller(.refused(.stopped(.shutdown)))
         case .read(_, _, let caller): caller(.failed(.stopped(.shutdown)))
         case .command(_, let caller), .ask(_, _, let caller): caller(.refused(.stopped(.shutdown)))
-        case .event, .log, .applier, .joined, .chunk: break
+        case .event, .log, .applier, .joined, .chunk, .leaseMessage: break
         }
     }
 
@@ -280,6 +282,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case .applier(let event): take(event)
         case .joined(.success(let cluster)): joined(cluster)
         case .joined(.failure(let error)): handle(.logFailed(detail: "the identity cannot be written: \(error)"))
+        case .leaseMessage(let message, let peer):
+            if clusterVersion >= .coordination { write(replica.local.envelope(to: peer, message)) }
         case .chunk(let envelope):
             bulkLanes.snapshots.taken()
             handle(.received(envelope))
@@ -348,6 +352,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         lag.tick(at: BootClock.now, last: replica.lastIndex.rawValue)
         for envelope in deferred.takeAll() { write(envelope) }
         handle(.tick)
+        tickLeaseCalls()
         drain()
     }
 
@@ -445,6 +450,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case .connect(let contacts): connect(contacts)
         case .softState(let softState):
             metrics.softState(softState)
+            redirectLeaseCalls(softState)
             leadership.store(softState.role == .leader, ordering: .relaxed)
             logger.notice(
                 "role or leader changed",
@@ -462,6 +468,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
 
     private func stopped(_ reason: StopReason) {
         stopReason = reason
+        redirectLeaseCalls(nil)
         leadership.store(false, ordering: .relaxed)
         if case .shutdown = reason { return }
         if case .removed = reason { leave() }

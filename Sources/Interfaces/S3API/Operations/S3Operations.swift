@@ -107,7 +107,8 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
         case .listParts: produce = listParts
         case .absentFeature: produce = answerAbsentFeature
         // A form comes here as the PutObject that it stands for.
-        case .postObject, .notImplemented: throw .notImplemented(operation: request.operationName)
+        case .postObject, .notImplemented, .listReleasedBodies, .acknowledgeReleasedBodies:
+            throw .notImplemented(operation: request.operationName)
         }
         return .later { () async throws(S3Error) in try await produce(try await self.decidedByBucketTags(request)) }
     }

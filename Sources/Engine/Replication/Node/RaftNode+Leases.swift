@@ -1,0 +1,93 @@
+import Engines
+package import MetadataState
+import PeerTransport
+import Raft
+import ReplicaCore
+import Synchronization
+
+/// The questions about leases that a node has asked, and those that it is answering.
+struct LeaseCalls {
+    fileprivate typealias Call = (deadline: ContinuousClock.Instant, caller: CheckedContinuation<LeaseAnswer?, Never>)
+
+    /// Only for a lost message: a change of leader ends the wait at once.
+    fileprivate static let timeout = Duration.seconds(2)
+    /// In each direction. A node asks two questions at a time, and repeats those that time out.
+    fileprivate static let countMax = 128
+
+    /// Nil: there is none, or it is this node.
+    fileprivate var leader: NodeID?
+    fileprivate var term: UInt64 = 0
+    fileprivate var expectsCoordination = true
+    /// Random, so that an answer meant for an earlier process matches no question of this one.
+    fileprivate var lastNumber = UInt64.random(in: 0...UInt64.max)
+    fileprivate var waiting: [UInt64: Call] = [:]
+    fileprivate var answer: (@Sendable (LeaseQuestion) async -> LeaseAnswer?)?
+    fileprivate var answeringCount = 0
+
+    init() {}
+}
+
+extension RaftNode: LeaderLink {
+    package var leaderTerm: UInt64 { leaseCalls.withLock { $0.term } }
+    package var expectsCoordination: Bool { leaseCalls.withLock { $0.expectsCoordination } }
+
+    package func ask(_ question: LeaseQuestion) async -> LeaseAnswer? {
+        await withCheckedContinuation { (caller: CheckedContinuation<LeaseAnswer?, Never>) in
+            let input = leaseCalls.withLock { calls -> Input? in
+                guard let leader = calls.leader, calls.waiting.count < LeaseCalls.countMax else { return nil }
+                calls.lastNumber &+= 1
+                calls.waiting[calls.lastNumber] = (ContinuousClock.now + LeaseCalls.timeout, caller)
+                return .leaseMessage(.leaseQuestion(number: calls.lastNumber, question), to: leader)
+            }
+            if let input { post(input) } else { caller.resume(returning: nil) }
+        }
+    }
+
+    package func answerQuestions(with answer: (@Sendable (LeaseQuestion) async -> LeaseAnswer?)?) {
+        leaseCalls.withLock { $0.answer = answer }
+    }
+
+    // MARK: On the loop
+
+    func takeLeaseMessage(_ envelope: PeerEnvelope) {
+        guard replica.local.isFromMember(envelope) else { return }
+        if case .leaseAnswer(let number, let answer) = envelope.message { endLeaseCall(number, answer) }
+        guard case .leaseQuestion(let number, let question) = envelope.message else { return }
+        let answer = leaseCalls.withLock { $0.answeringCount < LeaseCalls.countMax ? $0.answer : nil }
+        let sender = envelope.from.node
+        guard let answer else { return post(.leaseMessage(.leaseAnswer(number: number, nil), to: sender)) }
+        leaseCalls.withLock { $0.answeringCount += 1 }
+        Task {
+            post(.leaseMessage(.leaseAnswer(number: number, await answer(question)), to: sender))
+            leaseCalls.withLock { $0.answeringCount -= 1 }
+        }
+    }
+
+    /// - Parameter state: nil once the replica has stopped.
+    func redirectLeaseCalls(_ state: SoftState?) {
+        let numbers = leaseCalls.withLock { calls in
+            calls.leader = state?.role == .leader ? nil : state?.leader
+            calls.term = state?.term.rawValue ?? 0
+            return Array(calls.waiting.keys)
+        }
+        for number in numbers { endLeaseCall(number, nil) }
+    }
+
+    func tickLeaseCalls() {
+        let late = leaseCalls.withLock { $0.waiting.compactMap { $0.value.deadline < .now ? $0.key : nil } }
+        for number in late { endLeaseCall(number, nil) }
+        guard clusterVersion < .coordination else { return }
+        let isExpected = replica.local.core.configuration.members.allSatisfy { member in
+            guard let version = replica.local.supportedVersion(of: member) else {
+                // One that is connected is about to say.
+                return transport.version(of: member.rawValue) != nil
+            }
+            return version >= .coordination
+        }
+        leaseCalls.withLock { $0.expectsCoordination = isExpected }
+    }
+
+    private func endLeaseCall(_ number: UInt64, _ answer: LeaseAnswer?) {
+        leaseCalls.withLock { $0.waiting.removeValue(forKey: number) }?.caller.resume(returning: answer)
+    }
+}

@@ -1,0 +1,136 @@
+import Authorization
+import Engines
+import GRPCServer
+import MetadataState
+import SwiftProtobuf
+
+/// These calls need no action of a policy. A caller can use only its own leases.
+extension MetadataService {
+    func grantLease(_ message: RPCGrantLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCGrantLeaseResponse> {
+        inTask { () async throws(S3Error) -> RPCGrantLeaseResponse in
+            let lease = try await writeAsHolder(message, context) { caller in
+                var grant = GrantLease(
+                    account: caller.identity.owner.canonicalID, holder: caller.identity.actor, ttlMilliseconds: message.ttlMs)
+                grant.cause = caller.cause
+                return grant
+            }
+            return .with { ($0.lease, $0.ttlMs, $0.appliedIndex) = (lease, message.ttlMs, appliedIndex) }
+        }
+    }
+
+    func revokeLease(_ message: RPCRevokeLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCRevokeLeaseResponse> {
+        inTask { () async throws(S3Error) -> RPCRevokeLeaseResponse in
+            let count = try await writeAsHolder(message, context) { caller in
+                var revocation = RevokeLease(lease: caller.identity.reference(toLease: message.lease))
+                revocation.cause = caller.cause
+                return revocation
+            }
+            return .with { ($0.count, $0.appliedIndex) = (UInt32(clamping: count), appliedIndex) }
+        }
+    }
+
+    func getLease(_ message: RPCGetLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCGetLeaseResponse> {
+        inTask { () async throws(S3Error) -> RPCGetLeaseResponse in
+            let caller = try await newestCaller(context)
+            try await confirm(caller)
+            do throws(EngineError) {
+                // The objects come first, so that a lease that ends meanwhile is not reported as alive and empty.
+                var attached: [LeasedObject] = []
+                if message.withObjects {
+                    attached = try await coordinator.engine.scan(.linearizable) { reader throws(MetadataReadError) in
+                        try reader.metadata.objects(ofLease: message.lease)
+                    }
+                }
+                let time = try await coordinator.leases.timeToLive([caller.identity.reference(toLease: message.lease)])[0]
+                guard time.ttlMilliseconds > 0 else { throw EngineError(.noSuchLease) }
+                var response = RPCGetLeaseResponse()
+                (response.ttlMs, response.remainingMs) = (time.ttlMilliseconds, time.remainingMilliseconds)
+                response.objects = attached.map { object in
+                    .with { ($0.bucket, $0.key) = (object.bucket, String(decoding: object.key, as: UTF8.self)) }
+                }
+                return response
+            } catch { throw S3Error(error) }
+        }
+    }
+
+    func getFeatures(_ message: RPCGetFeaturesRequest, _ context: GRPCContext) -> GRPCReply<RPCGetFeaturesResponse> {
+        inTask { () async throws(S3Error) -> RPCGetFeaturesResponse in
+            _ = try await newestCaller(context)
+            do throws(EngineError) {
+                let isAvailable = try await coordinator.engine.hasCoordination()
+                return .with { $0.coordination = isAvailable }
+            } catch { throw S3Error(error) }
+        }
+    }
+
+    private func inTask<Response>(_ body: @escaping @Sendable () async throws(S3Error) -> Response) -> GRPCReply<Response> {
+        .later { do throws(S3Error) { return try await body() } catch { throw GRPCStatus(error) } }
+    }
+
+    private func writeAsHolder<Request: WriteRequest>(
+        _ message: some Message, _ context: GRPCContext, _ request: (Caller) -> Request
+    ) async throws(S3Error) -> UInt64 where Request.Reply == UInt64 {
+        try await once(message, context, replay: { replies throws(S3Error) in try replies.number() }) {
+            caller async throws(S3Error) in
+            try await confirm(caller)
+            do throws(EngineError) {
+                try await coordinator.engine.requireCoordination()
+                return try await engine.write(request(caller))
+            } catch { throw S3Error(error) }
+        }
+    }
+
+    /// The key may have been deleted on another node a moment ago, and no bucket's rules would reveal that here.
+    private func confirm(_ known: Caller) async throws(S3Error) {
+        if known.identity.isRoot { return }
+        try await engine.awaitNewest()
+        _ = try caller(known.context)
+    }
+
+    // MARK: Keep-alives
+
+    /// Who calls, for as long as the access records stay the same. A session also ends by the clock.
+    private typealias Holder = (identity: S3Identity, access: CommitPosition?, end: ContinuousClock.Instant)
+
+    private func authenticateHolder(_ context: GRPCContext) async throws(GRPCStatus) -> Holder {
+        let access = engine.accessRecords.version
+        do throws(S3Error) {
+            return (try await newestCaller(context).identity, access, ContinuousClock.now + .seconds(10))
+        } catch { throw GRPCStatus(error) }
+    }
+
+    func keepAlive(
+        _ requests: GRPCRequestReader<RPCKeepAliveRequest>, _ context: GRPCContext,
+        _ writer: GRPCResponseWriter<RPCKeepAliveResponse>
+    ) async throws(GRPCStatus) {
+        var holder = try await authenticateHolder(context)
+        var next = try await requests.next()
+        while let first = next {
+            // Requests that a client has sent without waiting for responses go to the leader together.
+            var (batch, count) = ([first.leases], first.leases.count)
+            next = try requests.nextAtHand()
+            while let leases = next?.leases, count + max(1, leases.count) <= LeaseQuestion.countMax {
+                batch.append(leases)
+                count += max(1, leases.count)
+                next = try requests.nextAtHand()
+            }
+            if holder.access != engine.accessRecords.version || holder.end < .now {
+                holder = try await authenticateHolder(context)
+            }
+            let references: [LeaseReference] = batch.joined().map(holder.identity.reference(toLease:))
+            var times: ArraySlice<LeaseTime>
+            do throws(EngineError) { times = try await coordinator.leases.keepAlive(references)[...] } catch {
+                throw GRPCStatus(S3Error(error))
+            }
+            for leases in batch {
+                var response = RPCKeepAliveResponse()
+                response.results = zip(leases, times).map { lease, time in
+                    .with { ($0.lease, $0.ttlMs) = (lease, time.ttlMilliseconds) }
+                }
+                times = times.dropFirst(leases.count)
+                try await writer.write(response)
+            }
+            if next == nil { next = try await requests.next() }
+        }
+    }
+}
