@@ -86,6 +86,30 @@ struct RocksDBWorkaroundTests {
         #expect(try count(.all) == 36)
     }
 
+    @Test("A filter that takes a fifth of the cache stays in it")
+    func largeFilter() throws {
+        let family = ColumnFamily(index: 0, name: "records")
+        var options = RocksDBOptions()
+        (options.blockCacheBytes, options.bloomBitsPerKey) = (4 << 20, 100)
+        let store = try RocksDBStore(path: path, families: [family], options: options)
+        defer { store.close() }
+        // Four tables that overlap are merged into one below level 0, whose filter is not pinned.
+        for table in 0..<4 {
+            let transaction = store.makeTransaction()
+            for number in 0..<16_000 { transaction.put([1], for: key(5 * number + table), in: family) }
+            try store.commit(transaction, durability: .buffered)
+            try store.flush()
+        }
+        func tableCount() throws -> Int {
+            try FileManager.default.contentsOfDirectory(atPath: path).count { $0.hasSuffix(".sst") }
+        }
+        for _ in 0..<6000 where try tableCount() > 1 { Thread.sleep(forTimeInterval: 0.01) }
+        try #require(try tableCount() == 1)
+        let snapshot = store.makeSnapshot()
+        #expect(try !snapshot.read(key(4), in: family, tier: .all) { _ in })
+        #expect(try !snapshot.read(key(50_004), in: family, tier: .memory) { _ in })
+    }
+
     @Test("A live store and three checkpoints keep less than a quarter of the descriptors", arguments: [1024, 4096, 65536])
     func descriptors(limit: Int) {
         let options = RocksDBOptions()

@@ -14,7 +14,7 @@ import Glibc
     private let memory: OpaquePointer?
 
     init(_ options: RocksDBOptions, families: [ColumnFamily], access: RocksDBAccess) {
-        let blockCache = unsafe rocksdb_cache_create_lru(options.blockCacheBytes).unsafelyUnwrapped
+        let blockCache = unsafe Self.makeCache(byteCount: options.blockCacheBytes)
         let database = unsafe rocksdb_options_create().unsafelyUnwrapped
         unsafe self.blockCache = blockCache
         unsafe self.database = database
@@ -35,6 +35,18 @@ import Glibc
         unsafe rocksdb_options_destroy(database)
         unsafe rocksdb_cache_destroy(blockCache)
         if let memory = unsafe memory { unsafe rocksdb_env_destroy(memory) }
+    }
+
+    /// A block must fit into one shard of the cache, and a table's filter can have several megabytes. With RocksDB's default of 64
+    /// shards, every lookup would read such a filter from the file again.
+    private static func makeCache(byteCount: Int) -> OpaquePointer {
+        let shardByteCountMin = 32 << 20
+        let settings = unsafe rocksdb_lru_cache_options_create()
+        defer { unsafe rocksdb_lru_cache_options_destroy(settings) }
+        unsafe rocksdb_lru_cache_options_set_capacity(settings, byteCount)
+        let shardBitCount = (1...6).count { byteCount >> $0 >= shardByteCountMin }
+        unsafe rocksdb_lru_cache_options_set_num_shard_bits(settings, CInt(shardBitCount))
+        return unsafe rocksdb_cache_create_lru_opts(settings).unsafelyUnwrapped
     }
 
     private static func configureDatabase(_ native: OpaquePointer, _ options: RocksDBOptions) {
