@@ -301,6 +301,7 @@ class Bench:
             "etcd": rates.versus_etcd, "programs": programs.programs, "feed": programs.feed, "batches": rates.batches, "alone": rates.alone, "failover": faults.failover,
             "lag": faults.lag, "late": faults.late, "large": bodies.throughput, "large-memory": bodies.memory,
             "large-beside": bodies.beside, "watching": operations.watching, "transfers": operations.transfers,
+            "locks": programs.locks, "leases": programs.leases, "lease-end": programs.lease_end,
             "expiry": controls.expiry, "encryption": controls.encryption,
             "backup": backup.beside, "timeline": lambda: timeline(self.directory),
         }

@@ -1,4 +1,4 @@
-"""What programs get of a cluster by gRPC: writes and transactions beside etcd's, and the change feed."""
+"""What programs get of a cluster by gRPC, beside etcd: writes, transactions, the change feed, locks and leases."""
 
 import statistics
 
@@ -9,6 +9,8 @@ WATCHERS = 100
 # Of the writes that the cluster can take.
 LOAD = 0.4
 PAST_CHANGES = 200_000
+CONTENDERS = 16
+LEASES = 10_000
 
 
 class OursForPrograms(Ours):
@@ -24,14 +26,19 @@ class OursForPrograms(Ours):
 
 
 class Programs(Rates):
-    def programs(self):
-        say("== Cluster of three for programs: gRPC against etcd")
-        kinds = {"put": "gRPC: put by 64 clients", "commit": "gRPC: transaction of 10 puts by 64 clients"}
+    def turns(self):
+        """A new cluster of ours, then one of etcd's, for each round. Each runs until the next one is asked for."""
         for _ in range(self.bench.rounds):
             for side_kind in (OursForPrograms, Theirs):
                 with side_kind(self.directory) as side:
-                    for kind, what in kinds.items():
-                        self.note(side, what, measured(side, side.put(64, self.bench.seconds, kind)))
+                    yield side
+
+    def programs(self):
+        say("== Cluster of three for programs: gRPC against etcd")
+        kinds = {"put": "gRPC: put by 64 clients", "commit": "gRPC: transaction of 10 puts by 64 clients"}
+        for side in self.turns():
+            for kind, what in kinds.items():
+                self.note(side, what, measured(side, side.put(64, self.bench.seconds, kind)))
         add, rate = self.bench.figures.add, "requests_per_second"
         add("gRPC: puts/s by 64 clients, of etcd's", self.ratio(kinds["put"], rate), "ratio", 1.5, at_least=True)
         add("gRPC: transactions of 10 puts/s, of etcd's", self.ratio(kinds["commit"], rate), "ratio", 2, at_least=True)
@@ -43,14 +50,62 @@ class Programs(Rates):
 
     def feed(self):
         say(f"== Change feed: {WATCHERS} watchers, and one that reads the past")
-        delays, rates = [], []
-        for _ in range(self.bench.rounds):
-            with OursForPrograms(self.directory) as side:
-                most = run_load(side.put(64, self.bench.seconds))["requests_per_second"]
-                watched = side.command("put", 64, seconds=self.bench.seconds, rate=LOAD * most, watchers=WATCHERS, prefix="seen-")
-                delays.append(run_load(watched)["p99_us"] / 1000)
-                run_load(side.command("put", 64, seconds=600, keys=PAST_CHANGES, prefix="past-"))
+        what, loads, rates = f"Change feed: {WATCHERS} watchers at {LOAD:.0%} of the load", {}, []
+        for side in self.turns():
+            rate = LOAD * run_load(side.put(64, self.bench.seconds))["requests_per_second"]
+            loads.setdefault(side.name, []).append(rate)
+            watched = side.command("put", 64, seconds=self.bench.seconds, rate=rate, watchers=WATCHERS, prefix="seen-")
+            self.note(side, what, measured(side, watched))
+            if side.name == "cluster":
+                run_load(side.command("commit", 64, seconds=600, keys=PAST_CHANGES // 10, prefix="past-"))
                 rates.append(run_load(side.command("changes", 1, keys=PAST_CHANGES))["requests_per_second"])
         add = self.bench.figures.add
-        add(f"Change feed: {WATCHERS} watchers at {LOAD:.0%} of the load, p99", statistics.median(delays), "ms", 50)
+        for side, target in (("cluster", 50), ("etcd", None)):
+            add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms", target)
+            add(f"{what}: {side}, that load", statistics.median(loads[side]), "puts/s")
         add("Change feed: one watcher reads the past", statistics.median(rates), "changes/s", 100_000, at_least=True)
+
+    def locks(self):
+        what = f"Lock among {CONTENDERS} contenders"
+        say(f"== {what}, each with a connection of its own")
+        for side in self.turns():
+            connections = -(-CONTENDERS // side.cluster.count)
+            command = side.command("lock", CONTENDERS, seconds=self.bench.seconds, connections=connections, prefix="lock/")
+            self.note(side, what, measured(side, command))
+        add, rate = self.bench.figures.add, "requests_per_second"
+        add(f"{what}: handovers/s, of etcd's", self.ratio(what, rate), "ratio", 1.5, at_least=True)
+        for side in ("cluster", "etcd"):
+            add(f"{what}: {side}", self.median(side, what, rate), "handovers/s")
+            add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms")
+
+    def leases(self):
+        say(f"== Puts by 64 clients beside {LEASES} leases of 10 seconds, which 100 holders renew")
+        batches, ratios = {LEASES // 100: "a holder's all at once", 1: "one by one"}, {}
+
+        def rate(side, **options):
+            return run_load(side.put(64, self.bench.seconds, **options))["requests_per_second"]
+
+        for side in self.turns():
+            # Before and after, because a store slows down as it fills.
+            before = rate(side)
+            beside = {batch: rate(side, leases=LEASES, batch=batch) for batch in batches}
+            after = rate(side)
+            for batch, how in batches.items():
+                say(f"   {side.name}, renewed {how}: {beside[batch]:.0f}/s; without leases {before:.0f}/s and {after:.0f}/s")
+                ratios.setdefault((side.name, how), []).append(2 * beside[batch] / (before + after))
+        for (side, how), found in ratios.items():
+            name = f"Puts/s beside {LEASES} leases, renewed {how}: {side}"
+            self.bench.figures.add(name, statistics.median(found), "ratio", 0.95 if side == "cluster" else None, at_least=True)
+
+    def lease_end(self):
+        what, add = "From a lease's end until its object is gone", self.bench.figures.add
+        say(f"== {what}")
+        for side in self.turns():
+            self.note(side, what, measured(side, side.command("expire", 8, keys=100, rate=97)))
+        for side, target in (("cluster", 500), ("etcd", None)):
+            add(f"{what}: {side}, median", self.median(side, what, "p50_us") / 1000, "ms")
+            add(f"{what}: {side}, longest", max(found["max_us"] for found in self.found[side, what]) / 1000, "ms", target)
+        count = self.bench.options.objects // 10
+        with OursForPrograms(self.directory) as side:
+            found = run_load(side.command("expire", 256, keys=count, seconds=5 + count / 3500))
+        add(f"{count} leases end at once: until the last object is gone", found["max_us"] / 1000, "ms")

@@ -88,9 +88,9 @@ class Theirs:
     def command(self, kind, clients, **options):
         return grpc_command("etcd", self.cluster.ports, kind, clients, **options)
 
-    def put(self, clients, seconds, kind="put"):
+    def put(self, clients, seconds, kind="put", **options):
         self.prefixes += 1
-        return self.command(kind, clients, seconds=seconds, keys=1 << 40, prefix=f"run-{self.prefixes}-")
+        return self.command(kind, clients, seconds=seconds, keys=1 << 40, prefix=f"run-{self.prefixes}-", **options)
 
     def fill(self, keys):
         run_load(self.command("put", 64, seconds=600, keys=keys))

@@ -7,18 +7,19 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	rustfs "rustfs/metadata/v1"
 )
 
-// sighting is when a watcher had the put of a number.
+var launch = time.Now()
+
+// sighting is when a watcher had the change of a number. There are millions, so it has no pointer for the collector to follow.
 type sighting struct {
 	number int64
-	at     time.Time
+	// Since the launch.
+	at time.Duration
 }
 
-// watchAll returns when every watcher is told of what happens from now on. They end after the last put of the plan.
-func watchAll(buckets []bucket, count int, p *plan) (seen [][]sighting, ended *sync.WaitGroup) {
+// watchAll returns when every watcher is told of what happens from now on. They end after the last put, or deletion, of the plan.
+func watchAll(pool []store, count int, deletions bool, p *plan) (seen [][]sighting, ended *sync.WaitGroup) {
 	seen, ended = make([][]sighting, count), new(sync.WaitGroup)
 	var begun sync.WaitGroup
 	begun.Add(count)
@@ -27,12 +28,15 @@ func watchAll(buckets []bucket, count int, p *plan) (seen [][]sighting, ended *s
 		go func(number int) {
 			defer ended.Done()
 			mine := make([]sighting, 0, p.keys)
-			err := buckets[number%len(buckets)].watch(false, begun.Done, func(change *rustfs.Change) bool {
-				put, err := strconv.ParseInt(strings.TrimPrefix(change.Key, p.prefix), 10, 64)
-				if err != nil {
-					log.Fatalf("a change of another's key: %s", change.Key)
+			err := pool[number%len(pool)].watch(false, begun.Done, func(key string, isDeleted bool) bool {
+				if isDeleted != deletions {
+					return true
 				}
-				mine = append(mine, sighting{put, time.Now()})
+				put, err := strconv.ParseInt(strings.TrimPrefix(key, p.prefix), 10, 64)
+				if err != nil {
+					log.Fatalf("a change of another's key: %s", key)
+				}
+				mine = append(mine, sighting{put, time.Since(launch)})
 				return int64(len(mine)) < p.keys
 			})
 			if err != nil {
@@ -51,17 +55,17 @@ func delays(seen []sighting, p *plan) result {
 	for _, one := range seen {
 		due := p.due(one.number)
 		if !due.Before(p.measureFrom) {
-			r.latencies = append(r.latencies, one.at.Sub(due).Microseconds())
-			r.lastAt = one.at
+			r.latencies = append(r.latencies, launch.Add(one.at).Sub(due).Microseconds())
+			r.lastAt = launch.Add(one.at)
 		}
 	}
 	return r
 }
 
 // readChanges reads changes of the past as fast as they come.
-func readChanges(b bucket, count int64) {
+func readChanges(b store, count int64) {
 	begin, seen := time.Now(), int64(0)
-	err := b.watch(true, func() {}, func(*rustfs.Change) bool {
+	err := b.watch(true, func() {}, func(string, bool) bool {
 		seen++
 		return seen < count
 	})

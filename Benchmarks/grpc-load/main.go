@@ -39,6 +39,25 @@ type plan struct {
 // What a commit puts.
 const commitCount = 10
 
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// inParallel calls work with each number below count, and waits for all calls.
+func inParallel(count int, work func(number int)) {
+	var group sync.WaitGroup
+	group.Add(count)
+	for number := 0; number < count; number++ {
+		go func(number int) {
+			defer group.Done()
+			work(number)
+		}(number)
+	}
+	group.Wait()
+}
+
 func processorSeconds() float64 {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -111,16 +130,19 @@ func main() {
 	name := flag.String("bucket", "bench", "where rustfs-metadata has the keys")
 	rate := flag.Float64("rate", 0, "requests a second, all keys; 0: as many as are answered")
 	watchers := flag.Int("watchers", 0, "put at a rate: watch the bucket so many times, and measure until a watcher has a put")
+	leases := flag.Int("leases", 0, "keep so many leases alive meanwhile: a multiple of 100 times the batch")
+	batch := flag.Int("batch", 1, "leases that are renewed together")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes")
+		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire")
 		fmt.Fprintf(os.Stderr, "commit puts %d keys at once. changes reads what the change feed of the bucket has of KEYS puts.\n", commitCount)
+		fmt.Fprintln(os.Stderr, "lock hands one lock around the clients. expire lets KEYS leases end, at a rate or all at once.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
 	kind := flag.Arg(0)
-	isFeed := kind == "changes" || *watchers > 0
-	if flag.NArg() != 1 || kind != "put" && kind != "get" && kind != "commit" && kind != "changes" || *endpoints == "" ||
-		*server != "etcd" && *server != "metadata" || isFeed && *server != "metadata" || *watchers > 0 && (kind != "put" || *rate <= 0) ||
+	kinds := map[string]bool{"put": true, "get": true, "commit": true, "changes": true, "lock": true, "expire": true}
+	if flag.NArg() != 1 || !kinds[kind] || *endpoints == "" || *batch < 1 || *leases%(holderCount**batch) != 0 ||
+		*server != "etcd" && *server != "metadata" || *watchers > 0 && (kind != "put" || *rate <= 0) ||
 		*keys < 1 || *clients < 1 || *connections < 1 {
 		flag.Usage()
 		os.Exit(64)
@@ -129,18 +151,16 @@ func main() {
 	addresses := strings.Split(*endpoints, ",")
 	value := strings.Repeat("b", *size)
 	var pool []store
-	var buckets []bucket
 	for number := 0; number < len(addresses)**connections; number++ {
 		address := addresses[number%len(addresses)]
 		if *server == "etcd" {
 			pool = append(pool, openEtcd(address, value))
 		} else {
-			buckets = append(buckets, openBucket(address, *name, value))
-			pool = append(pool, buckets[number])
+			pool = append(pool, openBucket(address, *name, value))
 		}
 	}
 	if kind == "changes" {
-		readChanges(buckets[0], *keys)
+		readChanges(pool[0], *keys)
 		return
 	}
 
@@ -150,22 +170,28 @@ func main() {
 	if *watchers > 0 {
 		// The last put ends them, and no clock.
 		p.keys = int64(*rate * (*warmUp + *seconds))
-		seen, ended = watchAll(buckets, *watchers, p)
+		seen, ended = watchAll(pool, *watchers, false, p)
+	}
+	if *leases > 0 {
+		defer holdLeases(pool, *leases, *batch)()
+	}
+	var contenders []contender
+	for kind == "lock" && len(contenders) < *clients {
+		contenders = append(contenders, pool[len(contenders)%len(pool)].contend(*prefix))
 	}
 	startProcessor := processorSeconds()
 	p.start = time.Now()
 	p.measureFrom = p.start.Add(time.Duration(*warmUp * float64(time.Second)))
 	p.end = p.measureFrom.Add(time.Duration(*seconds * float64(time.Second)))
 	results := make([]result, *clients)
-	var group sync.WaitGroup
-	for number := range results {
-		group.Add(1)
-		go func(number int) {
-			defer group.Done()
-			results[number] = p.run(pool[number%len(pool)])
-		}(number)
+	switch kind {
+	case "lock":
+		results[0] = handOver(contenders, p)
+	case "expire":
+		results[0] = expire(pool, *clients, p)
+	default:
+		inParallel(*clients, func(number int) { results[number] = p.run(pool[number%len(pool)]) })
 	}
-	group.Wait()
 	if seen != nil {
 		for _, r := range results {
 			if r.errors > 0 {

@@ -22,6 +22,15 @@ type store interface {
 	get(key string) error
 	// All or none.
 	putAll(keys []string) error
+	// Tells of each change as it comes, until tell returns false.
+	watch(fromOldest bool, begun func(), tell func(key string, isDeleted bool) bool) error
+	contend(prefix string) contender
+	grant(timeToLive time.Duration) int64
+	revoke(lease int64)
+	// Puts a key that ends with the lease.
+	attach(key string, lease int64)
+	// Opens a stream of keep-alives.
+	renewer() func(leases []int64)
 }
 
 type etcd struct {
@@ -61,6 +70,29 @@ func (e etcd) putAll(keys []string) error {
 	}
 	_, err := e.client.Txn(context.Background()).Then(operations...).Commit()
 	return err
+}
+
+func (e etcd) watch(fromOldest bool, begun func(), tell func(string, bool) bool) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	options := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithCreatedNotify()}
+	if fromOldest {
+		options = append(options, clientv3.WithRev(1))
+	}
+	for page := range e.client.Watch(ctx, "", options...) {
+		if page.Err() != nil {
+			return page.Err()
+		}
+		if page.Created {
+			begun()
+		}
+		for _, event := range page.Events {
+			if !tell(string(event.Kv.Key), event.Type == clientv3.EventTypeDelete) {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("the watch has ended")
 }
 
 // bucket is one of rustfs-metadata's.
@@ -114,8 +146,7 @@ func (b bucket) putAll(keys []string) error {
 	return err
 }
 
-// watch tells of each change as it comes, until tell returns false.
-func (b bucket) watch(fromOldest bool, begun func(), tell func(*rustfs.Change) bool) error {
+func (b bucket) watch(fromOldest bool, begun func(), tell func(string, bool) bool) error {
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(context.Background(), metadata.MD{}))
 	defer cancel()
 	stream, err := b.client.Watch(ctx, &rustfs.WatchRequest{Buckets: []string{b.name}, FromOldest: fromOldest})
@@ -131,7 +162,7 @@ func (b bucket) watch(fromOldest bool, begun func(), tell func(*rustfs.Change) b
 			begun()
 		}
 		for _, change := range page.Changes {
-			if !tell(change) {
+			if !tell(change.Key, change.Kind == rustfs.Change_OBJECT_DELETED) {
 				return nil
 			}
 		}
