@@ -50,7 +50,7 @@ struct RestoredStore: Sendable {
         let transaction = store.makeTransaction()
         let hasRules = try snapshot.hasLifecycleRules()
         try BackupError.records { () throws(MetadataStoreFailure) in
-            machine.skipRevisions(ifAheadOf: LocalEngineConfiguration.systemClock())
+            try machine.continueCoordination(at: LocalEngineConfiguration.systemClock(), in: transaction)
             try machine.leaveCluster(in: transaction)
             guard hasRules else { return }
             var effects = ApplyEffects()

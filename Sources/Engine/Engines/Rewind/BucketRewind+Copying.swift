@@ -20,7 +20,12 @@ extension BucketRewind {
             return false
         }
         let info = found.info
-        guard info.parts.isEmpty else { return try await upload(key, info, found.body, after: check) }
+        var checks = [check]
+        // If the old version went meanwhile, its owner may have freed the bytes that the description names.
+        if info.isExternal, engine.canStore(.coordination) {
+            checks.append(ReadObject(bucket: bucket, key: key, withBody: false, versionID: info.versionID).change)
+        }
+        guard info.parts.isEmpty else { return try await upload(key, info, found.body, after: checks) }
         let body: VersionBody
         if info.isExternal, let description = found.body.inlineBytes {
             body = .external(description: description, length: info.size)
@@ -30,7 +35,7 @@ extension BucketRewind {
         let put = PutObject(
             bucket: bucket, key: key, body: body, etag: info.etag, checksum: info.checksum, attributes: info.attributes,
             owner: info.owner, protection: ObjectProtection(encryption: info.protection?.encryption))
-        do throws(EngineError) { return try await commit(check, .putObject(put)) } catch {
+        do throws(EngineError) { return try await commit(checks, .putObject(put)) } catch {
             if case .stored(let stored) = body, !error.isOutcomeUnknown { await engine.discardBody(stored) }
             throw error
         }
@@ -38,7 +43,7 @@ extension BucketRewind {
 
     /// Part by part, as the old version was made.
     private func upload(
-        _ key: ObjectKey, _ info: ObjectInfo, _ reader: Engine.BodyReader, after check: MetadataChange
+        _ key: ObjectKey, _ info: ObjectInfo, _ reader: Engine.BodyReader, after checks: [MetadataChange]
     ) async throws(EngineError) -> Bool {
         // A default checksum is not made of the parts' own ones, and an upload with its algorithm would refuse those.
         let chosen = info.parts.allSatisfy { $0.checksum?.algorithm == info.checksum?.algorithm } ? info.checksum : nil
@@ -64,7 +69,7 @@ extension BucketRewind {
             }
             let parts = info.parts.map { CompletedPart(number: $0.number, etag: .tag($0.etag), checksum: nil) }
             let completion = CompleteMultipartUpload(upload: upload, parts: parts, checksum: info.checksum)
-            if try await commit(check, .completeMultipartUpload(completion)) { return true }
+            if try await commit(checks, .completeMultipartUpload(completion)) { return true }
         } catch {
             // If the completion has taken effect after all, there is no upload any more.
             try? await engine.write(AbortMultipartUpload(upload))

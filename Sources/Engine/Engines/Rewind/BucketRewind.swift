@@ -189,14 +189,15 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
 
     private func hide(_ key: ObjectKey, after check: MetadataChange) async throws(EngineError) -> Bool {
         let owner = try await engine.getBucket(bucket, read: .eventual).owner
-        return try await commit(check, .deleteObject(DeleteObject(bucket: bucket, key: key, owner: owner)))
+        return try await commit([check], .deleteObject(DeleteObject(bucket: bucket, key: key, owner: owner)))
     }
 
-    /// - Returns: whether the change was made; if not, the object is another one by now.
-    func commit(_ check: MetadataChange, _ change: MetadataChange) async throws(EngineError) -> Bool {
-        switch try await engine.commit([check, change]) {
+    /// - Returns: whether the change was made; if not, the object is another one by now, or the old version is gone.
+    func commit(_ checks: [MetadataChange], _ change: MetadataChange) async throws(EngineError) -> Bool {
+        switch try await engine.commit(checks + [change]) {
         case .committed: return true
         case .refused(at: 0, let error) where error.code == .preconditionFailed: return false
+        case .refused(_, let error) where error.code == .noSuchVersion: return false
         case .refused(_, let error): throw error
         }
     }

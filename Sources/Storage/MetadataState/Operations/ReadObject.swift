@@ -4,11 +4,14 @@ package struct ReadObject: Hashable, Sendable {
     package var key: ObjectKey
     /// Includes a body of up to 128 KiB, or the description of an external one.
     package var withBody: Bool
+    /// Reads this version instead, and is refused if it is gone.
+    package var versionID: ObjectVersionID?
 
-    package init(bucket: BucketReference, key: ObjectKey, withBody: Bool) {
+    package init(bucket: BucketReference, key: ObjectKey, withBody: Bool, versionID: ObjectVersionID? = nil) {
         self.bucket = bucket
         self.key = key
         self.withBody = withBody
+        self.versionID = versionID
     }
 }
 
@@ -31,11 +34,13 @@ extension ReadObject: LoggedRequest {
         encoder.write(bucket)
         encoder.write(key)
         encoder.write(withBody)
+        encoder.write(versionID)
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         bucket = try decoder.readBucket()
         key = try decoder.readKey()
         withBody = try decoder.readPresence()
+        versionID = try decoder.readVersionID()
     }
 }

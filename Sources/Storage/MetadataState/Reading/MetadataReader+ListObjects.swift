@@ -81,11 +81,17 @@ extension MetadataReader {
                     etag: head.etag, size: head.size, lastModifiedMilliseconds: head.modifiedMilliseconds,
                     checksumAlgorithm: head.checksumAlgorithm, checksumKind: head.checksumKind)
                 try scan.withObjectKey { partial.page.objects.append(key: $0, fields) }
-                if request.detail != .none { partial.page.stamps.append(scan.cursor.stamp(head)) }
+                if request.detail != .none {
+                    var stamp = scan.cursor.stamp(head)
+                    if request.moment != nil { stamp.lease = 0 }
+                    partial.page.stamps.append(stamp)
+                }
                 if request.detail == .contents {
                     let object = try smallObject(scan.cursor.version(isLatest: request.moment == nil), in: bucket)
                     partial.page.contents.append(object)
                     partial.page.contentByteCount += object.bytes?.readableBytes ?? 0
+                    partial.page.contentByteCount += scan.cursor.withValue { $0.byteCount }
+                    partial.page.contentByteCount += object.info.parts.count * PartRecord.byteCountMin
                 }
                 try bucket.versioning == .unversioned ? scan.next() : scan.skipKey()
             }

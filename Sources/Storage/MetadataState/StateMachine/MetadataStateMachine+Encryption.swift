@@ -29,6 +29,8 @@ extension MetadataStateMachine {
                 throw .refused(.preconditionFailed)
             }
             stored.record.protection = try rewrapped(stored.record.protection, request)
+            // The record's hash changes, and a revision that comes from it must not.
+            if coordination != nil, stored.record.revision == 0 { stored.record.revision = stored.contribution.legacyRevision }
             writer.put(stored.record.encode(), for: key, in: KeySchema.objects, replacing: stored.contribution)
         }
         return .done

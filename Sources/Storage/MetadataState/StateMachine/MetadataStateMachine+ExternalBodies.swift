@@ -77,17 +77,17 @@ extension MetadataStateMachine {
     mutating func acknowledgeReleased(
         _ request: AcknowledgeReleased, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
-        let bucket = try bucket(request.bucket, writer)
+        let account = request.account.isEmpty ? try bucket(request.bucket, writer).owner : request.account
         guard request.ids.count <= MetadataOperation.batchCountMax else {
             throw .refused(.invalidArgument, "at most 1,000 released bodies can be acknowledged at once")
         }
-        let queueKey = KeySchema.releaseQueue(of: bucket.name, bucket.owner)
+        let queueKey = KeySchema.releaseQueue(of: request.bucket.name, account)
         var count: UInt64 = 0
         for id in request.ids {
             let key = KeySchema.released(id, in: queueKey)
             guard let entry = try writer.read(key, in: KeySchema.system, ReleasedBody.decode) else { continue }
             writer.delete(key, in: KeySchema.system, removing: entry.contribution)
-            try writer.update(KeySchema.external(entry.record.description, of: bucket.owner)) { $0 = ExternalReference?.none }
+            try writer.update(KeySchema.external(entry.record.description, of: account)) { $0 = ExternalReference?.none }
             count += 1
         }
         try shorten(queueKey, by: count, &writer)
@@ -119,7 +119,7 @@ extension MetadataStateMachine {
         var (next, versionCount, byteCount): ([UInt8], Int, Int) = ([], 0, 0)
         try writer.scan(KeySchema.objects, from: start, to: [0xFF], VersionRecordHead.decode) {
             (key, stored) throws(ApplyStop) in
-            guard versionCount < Self.censusStep.versionCount, byteCount < Self.censusStep.byteCount else {
+            guard max(versionCount, found.count) < Self.censusStep.versionCount, byteCount < Self.censusStep.byteCount else {
                 next = key
                 return false
             }

@@ -21,7 +21,8 @@ extension MetadataStateMachine {
         for (change, result) in zip(operation.payload.changes, outcome.results) {
             if case .success(let reply) = result, change.opType != .checkObject { replies.append(reply) }
         }
-        if replies.isEmpty { return }
+        // What only reads can be done again, and its replies may be large.
+        if replies.allSatisfy({ if case .read = $0 { true } else { false } }) { return }
         try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
             record = RequestRecord(
                 expiresMilliseconds: max(

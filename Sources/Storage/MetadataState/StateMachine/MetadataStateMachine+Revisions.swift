@@ -22,7 +22,9 @@ extension MetadataStateMachine {
         -> MetadataReply
     {
         let bucket = try bucket(request.bucket, writer)
-        guard let object = try keyState(bucket, request.key, writer).object else { return .read(nil) }
+        let state = try keyState(bucket, request.key, writer)
+        if request.versionID == nil, state.object == nil { return .read(nil) }
+        let object = try existingVersion(request.versionID, state, writer)
         func bytes(in family: ColumnFamily) throws(ApplyStop) -> [UInt8] {
             guard let stored = try writer.read(object.key, in: family, { $0.copy(0..<$0.byteCount) }) else {
                 throw .damaged("VersionRecord", "a part of it is missing")
@@ -50,20 +52,31 @@ extension MetadataStateMachine {
         of old: MetadataStateMachine, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         coordinates = old.coordinates
-        guard let last = old.coordination?.lastRevision else { return }
-        var state = coordination ?? CoordinationState()
-        state.lastRevision = max(state.lastRevision, last)
-        coordination = state
-        var writer = DigestingTransaction(transaction, digest: digest)
-        do throws(ApplyStop) {
-            try writer.update(KeySchema.leaseClock) { (clock: inout LeaseClock?) in clock?.epoch = 0 }
-        } catch { throw Self.failure(error) }
-        digest = writer.digest
+        if let last = old.coordination?.lastRevision {
+            var state = coordination ?? CoordinationState()
+            state.lastRevision = max(state.lastRevision, last)
+            coordination = state
+        }
+        try restartLeases(in: transaction)
     }
 
     /// For a state that is restored into an empty directory. If its revisions are ahead of the clock, the clock cannot keep new ones
     /// apart from those that the lost cluster gave out after the backup, so this leaves a gap.
-    package mutating func skipRevisions(ifAheadOf milliseconds: UInt64) {
+    package mutating func continueCoordination(
+        at milliseconds: UInt64, in transaction: some KeyValueTransaction
+    ) throws(MetadataStoreFailure) {
         if let last = coordination?.lastRevision, last / 1000 > milliseconds { coordination?.lastRevision += 1 << 40 }
+        try restartLeases(in: transaction)
+    }
+
+    /// A lease that was running down in the snapshot may have been renewed since, so each gets its whole time to live.
+    private mutating func restartLeases(in transaction: some KeyValueTransaction) throws(MetadataStoreFailure) {
+        var writer = DigestingTransaction(transaction, digest: digest)
+        do throws(ApplyStop) {
+            try writer.update(KeySchema.leaseClock) { (clock: inout LeaseClock?) in
+                clock = clock.map { LeaseClock(milliseconds: $0.milliseconds) }
+            }
+        } catch { throw Self.failure(error) }
+        digest = writer.digest
     }
 }

@@ -34,7 +34,7 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ body: (inout VersionRecord) throws(ApplyStop) -> Void
     ) throws(ApplyStop) -> MetadataReply {
-        let version = try versionToChange(versionID, try keyState(bucket, key, writer), writer)
+        let version = try existingVersion(versionID, try keyState(bucket, key, writer), writer)
         guard let stored = try writer.read(version.key, in: KeySchema.objects, VersionRecord.decode) else {
             throw .damaged("VersionRecord", "it cannot be read again")
         }
@@ -50,7 +50,7 @@ extension MetadataStateMachine {
         return .put(Self.result(record, id, bucket))
     }
 
-    private func versionToChange(
+    func existingVersion(
         _ versionID: ObjectVersionID?, _ state: KeyState, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> StoredVersion {
         guard let versionID else {

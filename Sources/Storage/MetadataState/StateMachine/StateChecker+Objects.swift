@@ -26,6 +26,7 @@ extension StateChecker {
                 walk = Walk(
                     bucket: bucket, counters: bucket == walk.bucket ? walk.counters : BucketCounters(), objectKey: objectKey)
             }
+            try checker.checkCoordination(ofVersion: key, record, isNewest: walk.isFirstVersion)
             if walk.isFirstVersion {
                 walk.isFirstVersion = false
                 walk.newestIsNull = record.flags.contains(.isNull)
@@ -97,6 +98,9 @@ extension StateChecker {
         var inlineSize: UInt64 = 0
         for part in manifest.parts {
             size &+= part.record.size
+            if part.record.location.isExternal != record.flags.contains(.isExternal) {
+                report.add("manifests \(Self.hex(key)): it mixes external and stored content")
+            }
             switch part.record.location {
             case .empty: break
             case .external: inlineSize = UInt64(inlineByteCount)

@@ -13,6 +13,7 @@ extension StateChecker {
             report.appliedIndex = applied.index
             report.storedDigest = applied.digest
         }
+        coordination = try read(KeySchema.coordination, in: KeySchema.system, CoordinationState.decode)
         var accessByteCount: UInt64 = 0
         var cursorCount = 0
         try forEach(in: KeySchema.system, { $0.copy(0..<$0.byteCount) }) {
@@ -35,7 +36,7 @@ extension StateChecker {
                 _ = try checker.read(key, in: KeySchema.system, AbandonedRecord.decode)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
-                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), !Self.isCoordination(key)
+                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key)
             {
                 checker.report.add("system \(Self.hex(key)): its kind is unknown")
             }
@@ -69,6 +70,7 @@ extension StateChecker {
         var documentedIDs: Set<BucketID> = []
         try forEach(in: KeySchema.buckets, BucketRecord.decode) { (checker, key, record) throws(MetadataStoreFailure) in
             checker.report.bucketCount += 1
+            checker.buckets[record.id] = (String(decoding: key, as: UTF8.self), record.owner.canonicalID)
             if !bucketIDs.insert(record.id).inserted || record.id >= next {
                 checker.report.add("buckets \(Self.hex(key)): its id is invalid or duplicated")
             }
@@ -175,6 +177,7 @@ extension StateChecker {
             switch record.location {
             case .external(let hash):
                 if inline?.hash != hash { problem("its description does not match its hash") }
+                try checker.countExternalPart(KeySchema.inlinePart(upload, number), in: uploads[upload])
             case .empty:
                 if record.size != 0 || inline != nil { problem("an empty part has bytes") }
             case .inline(let hash):

@@ -33,6 +33,11 @@ package struct StateChecker<Reader: KeyValueReader> {
     var neededBodyCount = 0
     /// The uploads of each bucket and the bytes of their parts, as `checkParts` found.
     var unfinished: [BucketID: BucketCounters] = [:]
+    /// As `checkSystem` found it.
+    var coordination: CoordinationState?
+    /// As `checkBuckets` found them.
+    var buckets: [BucketID: (name: String, owner: String)] = [:]
+    var ledger = CountLedger()
 
     /// - Parameter pause: is called between two records, and may take its time. When it returns false, the check throws `.closed`.
     /// - Throws: where the store cannot be read; a record that is damaged is a problem in the report.
@@ -48,6 +53,7 @@ package struct StateChecker<Reader: KeyValueReader> {
         try checker.checkParts()
         try checker.checkControls()
         try checker.checkBodies()
+        for subject in checker.ledger.unbalanced { checker.report.add("system: \(subject.rawValue)") }
         if checker.report.digest != checker.report.storedDigest {
             checker.report.add("the stored digest does not match the records")
         }
