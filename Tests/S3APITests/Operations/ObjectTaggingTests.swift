@@ -24,7 +24,7 @@ struct ObjectTaggingTests {
         try await service.send(.GET, target).element("TagSet")
     }
 
-    @Test("Tags are put, read and removed, and nothing else of the object changes")
+    @Test("Tags are put, read and removed, and nothing else of the object changes but its revision")
     func life() async throws {
         let service = try await service()
         let before = try await service.send(.GET, "/bucket/key")
@@ -40,7 +40,9 @@ struct ObjectTaggingTests {
             headers.remove(name: "x-amz-tagging-count")
             headers.remove(name: "content-length")
             #expect(Array(headers).map(\.0) == Array(before.headers).map(\.0))
-            #expect(Array(headers).map(\.1) == Array(before.headers).map(\.1))
+            #expect(headers["x-rustfs-revision"] != before.headers["x-rustfs-revision"])
+            let kept = [headers, before.headers].map { $0.filter { $0.name != "x-rustfs-revision" }.map(\.value) }
+            #expect(kept[0] == kept[1])
         }
         try await service.send(.PUT, "/bucket/key?tagging", body: Self.document([("c", "3")]))
         #expect(try await tags(service) == "<Tag><Key>c</Key><Value>3</Value></Tag>")
