@@ -43,12 +43,15 @@ final class BackupBed: Sendable {
 
     // MARK: Engines
 
-    func openLocal(_ name: String, fileSystem: any FileSystem = POSIXFileSystem()) throws -> LocalEngine {
+    func openLocal(
+        _ name: String, fileSystem: any FileSystem = POSIXFileSystem(), clockLeadMilliseconds: UInt64 = 0
+    ) throws -> LocalEngine {
         try POSIXFileSystem().makeDirectories(path(name))
         var configuration = LocalEngineConfiguration(
             keyValuePath: path("\(name)/kv"), objectDataPath: path("\(name)/mx"), logger: noLogger)
         configuration.reservedByteCount = 0
         configuration.fileSystem = fileSystem
+        configuration.clock = { LocalEngineConfiguration.systemClock() + clockLeadMilliseconds }
         return try LocalEngine(configuration)
     }
 
@@ -124,8 +127,9 @@ extension ObjectEngine {
         try await write(CreateBucket(name: BackupBed.bucket.name, owner: BackupBed.owner, location: ""))
     }
 
-    func put(_ key: String, _ body: VersionBody) async throws {
-        _ = try await write(
+    @discardableResult
+    func put(_ key: String, _ body: VersionBody) async throws -> PutObjectResult {
+        try await write(
             PutObject(
                 bucket: BackupBed.bucket, key: try ObjectKey(Array(key.utf8)), body: body, etag: EntityTag(high: 1, low: 2),
                 owner: BackupBed.owner))

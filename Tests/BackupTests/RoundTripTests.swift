@@ -59,6 +59,26 @@ struct RoundTripTests {
         #expect(try StateChecker.check(store.makeSnapshot()).problems == [])
     }
 
+    @Test(
+        "Revisions from after the backup do not repeat, even if the lost node's clock was ahead",
+        arguments: [0, 86_400_000] as [UInt64])
+    func revisions(lead: UInt64) async throws {
+        let (bed, body) = (try BackupBed(), VersionBody.inline(ByteBuffer()))
+        let source = try bed.openLocal("source", clockLeadMilliseconds: lead)
+        try await source.fill(bodyByteCount: 300)
+        let file = try await source.createSnapshot(to: bed.path("all.snap"), withData: true)
+        let lost = try await source.put("inline", body).revision
+        await source.close()
+        try await bed.restore(file.path, to: "restored")
+        // The restored directory founds a cluster, whose version starts at 1.
+        try await bed.withReplicated("restored") { engine in
+            try await retry {
+                let revision = try await engine.put("inline", body).revision
+                #expect(revision > lost)
+            }
+        }
+    }
+
     @Test("A cluster's state comes back as a node of no cluster, which may be alone or found another one")
     func replicated() async throws {
         let bed = try BackupBed()

@@ -95,15 +95,58 @@ struct BucketRewindTests {
         #expect(try bed.check().problems == [])
     }
 
+    @Test(
+        "An external version comes back with its descriptions, unless they are released meanwhile", arguments: [false, true],
+        [false, true])
+    func external(hasParts: Bool, isRemoved: Bool) async throws {
+        let (bed, commits) = (try EngineBed(), CommitGate())
+        let engine = try bed.open(commits)
+        try await engine.makeBucket(versioning: .enabled)
+        let bodies = ["x", "y"].map { VersionBody.external(description: ByteBuffer(string: $0), length: 5 << 20) }
+        if hasParts {
+            try await upload("k", engine, bodies: [(2, bodies[0]), (5, bodies[1])])
+        } else {
+            try await engine.put("k", bodies[0])
+        }
+        let before = try await engine.contents()
+        let old = try await engine.reader("k").info.versionID
+        let moment = try await engine.index(of: .linearizable)
+        try await engine.delete("k")
+        if isRemoved {
+            // The rewind reads the version while its removal is being committed.
+            let count = commits.count
+            commits.hold()
+            async let removal = engine.delete("k", versionID: old)
+            while commits.count == count { await Task.yield() }
+            async let rewound = outcomes(engine, to: moment)
+            while engine.status().waitingWriteCount == 0 { await Task.yield() }
+            commits.release()
+            let (_, found) = try await (removal, rewound)
+            #expect(found == ["k": .writtenMeanwhile])
+        } else {
+            #expect(try await outcomes(engine, to: moment) == ["k": .bringBack])
+            try await engine.delete("k", versionID: old)
+        }
+        #expect(try await engine.contents() == (isRemoved ? [:] : before))
+        await engine.close()
+        #expect(try bed.check().problems == [])
+    }
+
     private func upload(_ key: String, _ engine: LocalEngine, _ protection: ObjectProtection? = nil) async throws {
+        let first = try await engine.storeBody(Int(CipherLayout.storedSize(of: 5 << 20)), seed: 2)
+        try await upload(
+            key, engine, protection, bodies: [(2, .stored(first)), (5, .inline(EngineBed.pattern(0, 40, seed: 3)))])
+    }
+
+    private func upload(
+        _ key: String, _ engine: LocalEngine, _ protection: ObjectProtection? = nil, bodies: [(UInt16, VersionBody)]
+    ) async throws {
         let key = try ObjectKey(Array(key.utf8))
         let id = try await engine.write(
             CreateMultipartUpload(
                 bucket: EngineBed.bucket, key: key, attributes: StoredAttributes(contentType: "a/b"), owner: EngineBed.owner,
                 protection: protection))
         let upload = MultipartUploadReference(bucket: EngineBed.bucket, key: key, uploadID: id)
-        let first = try await engine.storeBody(Int(CipherLayout.storedSize(of: 5 << 20)), seed: 2)
-        let bodies: [(UInt16, VersionBody)] = [(2, .stored(first)), (5, .inline(EngineBed.pattern(0, 40, seed: 3)))]
         for (number, body) in bodies {
             try await engine.write(
                 PutPart(

@@ -27,9 +27,11 @@ struct EngineRestartTests {
         let tags = [ResourceTag(key: "key", value: "1"), ResourceTag(key: "ü", value: "")]
         let key = try ObjectKey(Array("k".utf8))
         let written = try await bed.withBucket { engine async throws in
-            let written = try await engine.put("k", "value")
+            var written = try await engine.put("k", "value")
             let tagged = try await engine.write(
                 SetObjectTagging(bucket: EngineBed.bucket, key: key, tags: tags))
+            #expect(tagged.revision > written.revision)
+            written.revision = tagged.revision
             #expect(tagged == written)
             try await engine.write(SetBucketTagging(bucket: EngineBed.bucket, tags: tags))
             return written

@@ -5,7 +5,7 @@ import KeyValueStore
 import MetadataState
 import Testing
 
-/// docs/formats/metadata.md, controls.md and operation.md promise numbers; these are the code's.
+/// docs/formats/metadata.md, controls.md, coordination.md and operation.md promise numbers; these are the code's.
 @Suite struct FormatDocumentTests {
     /// The rows of the table whose header begins with these cells.
     private static func rows(_ document: String, header: [String]) throws -> [[String]] {
@@ -66,6 +66,10 @@ import Testing
                 ("cursor", [UInt64(CursorRecord.layoutVersion)]),
                 ("abandoned", [UInt64(AbandonedRecord.layoutVersion)]),
                 ("body reference", [UInt64(BodyReference.layoutVersion)]),
+                ("version with a revision", [UInt64(VersionRecord.Layout.revisedVersion)]),
+                ("version with a lease", [UInt64(VersionRecord.Layout.leasedVersion)]),
+                ("change", [UInt64(ChangeRecord.layoutVersion)]),
+                ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
             ]),
         Table(header: ["field", "offset", "bytes"], rows: versionFields),
         Table(
@@ -89,7 +93,7 @@ import Testing
             header: ["code", "value"],
             rows: [
                 ("part without bytes", [UInt64(PartRecord.emptyCode)]), ("part inline", [UInt64(PartRecord.inlineCode)]),
-                ("part stored", [UInt64(PartRecord.storedCode)]),
+                ("part stored", [UInt64(PartRecord.storedCode)]), ("part external", [UInt64(PartRecord.externalCode)]),
                 ("upload without algorithm or kind", [UInt64(UploadRecord.noneCode)]),
                 ("body reference: version", [UInt64(BodyReference.versionCode)]),
                 ("body reference: part", [UInt64(BodyReference.partCode)]),
@@ -129,6 +133,19 @@ import Testing
                 ("variable bytes of an encryption", [UInt64(ObjectEncryption.byteCountMax)]),
                 ("days of a default retention", [DefaultRetention.dayCountMax]),
                 ("uploads and parts counted for a new quota", [UInt64(MetadataStateMachine.quotaRecordCountMax)]),
+            ]),
+        Table(
+            document: "coordination.md", header: ["limit", "value"],
+            rows: [
+                ("shortest time to live, ms", [LeaseLimits.ttlMilliseconds.lowerBound]),
+                ("longest time to live, ms", [LeaseLimits.ttlMilliseconds.upperBound]),
+                ("leases of an account", [LeaseLimits.countPerAccountMax]),
+                ("objects of a lease", [LeaseLimits.objectCountMax]),
+                ("bytes of a description", [UInt64(VersionBody.externalByteCountMax)]),
+                ("bytes of all descriptions of an object, with their lengths", [UInt64(ExternalParts.byteCountMax)]),
+                ("bytes that an operation reads", [UInt64(ReadResult.byteCountMax)]),
+                ("life of a request record, ms", [RequestRecord.retentionMilliseconds]),
+                ("life of a request record after a fence, ms", [RequestRecord.retriedRetentionMilliseconds]),
             ]),
         Table(
             document: "operation.md", header: ["constant", "value"],

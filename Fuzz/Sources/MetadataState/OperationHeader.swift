@@ -2,4 +2,5 @@
 package enum MetadataOperation {
     /// As in docs/formats/operation.md.
     package static let headerByteCount = 18
+    package static let batchCountMax = 1000
 }

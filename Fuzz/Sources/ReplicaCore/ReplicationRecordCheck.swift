@@ -1,3 +1,5 @@
+import MetadataState
+
 /// The records are the module's own; this is how the fuzz target reaches them.
 package enum ReplicationRecordCheck {
     package static func check(_ bytes: [UInt8]) {
@@ -5,5 +7,17 @@ package enum ReplicationRecordCheck {
         if let record = try? GenesisRecord.decode(bytes) { precondition(record.encode() == bytes) }
         if let record = try? ClusterRecord.decode(bytes) { precondition(record.encode() == bytes) }
         if let record = try? SessionRecord.decode(bytes) { precondition(record.encode() == bytes) }
+        if let record = try? RequestRecord(document: bytes) { precondition(record.encode() == bytes) }
+        checkOutcome(bytes)
+    }
+
+    private static func checkOutcome(_ bytes: [UInt8]) {
+        var reader = BytesReader(bytes)
+        guard let outcome = try? reader.readOutcome() else { return }
+        // The decoder repairs a detail that is not UTF-8.
+        for case .failure(let error) in outcome.results where error.detail.unicodeScalars.contains("\u{FFFD}") { return }
+        var encoded: [UInt8] = []
+        encoded.append(outcome)
+        precondition(encoded.elementsEqual(bytes.dropLast(reader.remaining)))
     }
 }

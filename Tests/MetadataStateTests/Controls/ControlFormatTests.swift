@@ -4,7 +4,7 @@ import Testing
 /// The bytes that docs/formats/controls.md and operation.md describe. `RecordTests` and `OperationCodecTests` damage the same samples.
 @Suite struct ControlFormatTests {
     /// `5` is a byte, `8:5` a number of eight bytes, and `'ab` a text with its length.
-    private static func bytes(_ fields: String) -> [UInt8] {
+    static func bytes(_ fields: String) -> [UInt8] {
         fields.split(separator: " ").flatMap { field -> [UInt8] in
             if field.first == "'" { return bytes("4:\(field.utf8.count - 1)") + Array(field.utf8.dropFirst()) }
             let numbers = field.split(separator: ":").compactMap { UInt8($0) }
@@ -12,7 +12,7 @@ import Testing
         }
     }
 
-    private static func sample<Record: FieldRecord>(_ record: Record, _ fields: String) -> (RecordTests.Case, String) {
+    static func sample<Record: FieldRecord>(_ record: Record, _ fields: String) -> (RecordTests.Case, String) {
         let sample = RecordTests.Case(description: "\(Record.self)", bytes: record.encode()) {
             try Record.decode($0.span.bytes).encode()
         }
@@ -130,12 +130,14 @@ import Testing
 
     @Test("Records have the documented bytes")
     func recordBytes() {
-        for (record, fields) in Self.records { #expect(record.bytes == Self.bytes(fields), "\(record)") }
+        for (record, fields) in Self.records + CoordinationFormatTests.records {
+            #expect(record.bytes == Self.bytes(fields), "\(record)")
+        }
     }
 
     @Test("Operations have the documented type and data")
     func operationBytes() {
-        for (change, fields) in Self.changes {
+        for (change, fields) in Self.changes + CoordinationFormatTests.changes {
             let encoded = MetadataOperation(opID: 1, timestamp: 2, change: change).encoded
             let typeAndData = [encoded[1]] + Array(encoded.dropFirst(MetadataOperation.headerByteCount))
             #expect(typeAndData == Self.bytes(fields), "\(change.opType)")

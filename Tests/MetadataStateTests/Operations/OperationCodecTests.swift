@@ -27,7 +27,7 @@ import Testing
     static let upload = MultipartUploadReference(
         bucket: reference, key: key, uploadID: UploadID(position: CommitPosition(index: 1 << 50, offset: 7)))
 
-    static let changes = plainChanges + ControlFormatTests.changes.map { $0.change }
+    static let changes = plainChanges + (ControlFormatTests.changes + CoordinationFormatTests.changes).map { $0.change }
     private static let plainChanges: [MetadataChange] = [
         .putObject(
             PutObject(

@@ -121,7 +121,7 @@ private func decoded<Record>(
         let recode: @Sendable ([UInt8]) throws -> [UInt8]
     }
 
-    static let cases = plainCases + ControlFormatTests.records.map { $0.0 }
+    static let cases = plainCases + (ControlFormatTests.records + CoordinationFormatTests.records).map { $0.0 }
     private static let plainCases: [Case] =
         versions.map { record in
             Case(description: "version", bytes: record.encode()) { try decoded($0, VersionRecord.decode).encode() }

@@ -11,6 +11,10 @@ struct ApplyHarness {
     /// Of the last batch.
     private(set) var effects = ApplyEffects()
     private(set) var index: UInt64 = 0
+    /// Whether the cluster is at `ClusterVersion.coordination`.
+    var coordinates = false
+    /// Of the operations that follow.
+    var cause: ChangeCause?
 
     init() throws {
         store = InMemoryStore(families: KeySchema.families)
@@ -53,10 +57,12 @@ struct ApplyHarness {
         _ payloads: [MetadataOperation.Payload], timestamp: UInt64, in transaction: InMemoryTransaction
     ) throws -> [MetadataOutcome] {
         effects = ApplyEffects()
+        machine.coordinates = coordinates
         var outcomes: [MetadataOutcome] = []
         for payload in payloads {
             index += 1
-            let operation = MetadataOperation(opID: index, timestamp: timestamp, payload: payload)
+            var operation = MetadataOperation(opID: index, timestamp: timestamp, payload: payload)
+            operation.cause = cause
             outcomes.append(try machine.apply(operation, at: index, in: transaction, effects: &effects))
         }
         machine.finishBatch(in: transaction)

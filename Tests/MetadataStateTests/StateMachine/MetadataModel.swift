@@ -149,7 +149,8 @@ struct MetadataModel: Equatable {
         case .setObjectACL(let request): return (.accessControlListChanged, name, request.key.bytes)
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle,
-            .markTime, .rewrapKey:
+            .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
+            .countExternalBodies, .fenceRequest, .forgetRequests:
             return nil
         }
     }
@@ -236,7 +237,9 @@ struct MetadataModel: Equatable {
                 guard !request.name.isEmpty else { throw EngineError(.invalidArgument) }
                 cursors[request.name] = request.position
                 return .success(.done)
-            case .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle, .markTime, .rewrapKey:
+            case .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle, .markTime, .rewrapKey, .readObject,
+                .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
+                .forgetRequests:
                 throw EngineError(.invalidArgument, "the model has no controls")
             case .abandonBodies(let ids):
                 let unneeded = ids.filter { !bodiesInUse.contains($0) }

@@ -9,7 +9,9 @@ import Testing
     @Test("apply does what the model does, and every batch leaves a consistent store", arguments: UInt64(1)...40)
     func random(seed: UInt64) throws {
         var run = try ModelRun(seed: seed)
-        for _ in 0..<120 {
+        for batch in 0..<120 {
+            // A quarter of the runs stay below `ClusterVersion.coordination`, and half of them reach it on the way.
+            run.harness.coordinates = batch >= seed % 4 * 40
             try run.playBatch()
             if run.hasFailed { return }
         }
@@ -28,6 +30,7 @@ import Testing
         }
         var one = try ApplyHarness()
         var two = try ApplyHarness()
+        (one.coordinates, two.coordinates) = (seed % 2 == 0, seed % 2 == 0)
         for payload in payloads { _ = try one.commit([payload]) }
         var rest = payloads[...]
         while !rest.isEmpty {
@@ -48,6 +51,7 @@ private struct ModelRun {
     var harness: ApplyHarness
     var model = MetadataModel()
     var hasFailed = false
+    private var compared: (index: UInt64, revision: UInt64) = (0, 0)
 
     init(seed: UInt64) throws {
         self.seed = seed
@@ -110,22 +114,36 @@ private struct ModelRun {
     private mutating func compare(
         _ outcome: MetadataOutcome, _ expected: [Result<MetadataReply, EngineError>], _ payload: MetadataOperation.Payload
     ) {
-        let results: [Result<MetadataReply, EngineError>] =
-            switch outcome {
-            case .change(let result): [result]
-            case .batch(let results): results
-            }
+        let results = harness.coordinates ? outcome.results.map { $0.map(Self.withoutRevision) } : outcome.results
         expect(results.count == expected.count, "count of results")
         for (result, expectation) in zip(results, expected) {
             switch (result, expectation) {
             case (.success(let reply), .success(let expectedReply)):
                 expect(reply == expectedReply, "\(reply), expected \(expectedReply) of \(payload)")
             case (.failure(let error), .failure(let expectedError)):
+                expect(harness.coordinates || error.revision == nil, "a refusal that older members would not give")
                 let isSame = error.code == expectedError.code && error.deleteMarker == expectedError.deleteMarker
                 expect(isSame, "\(error), expected \(expectedError) of \(payload)")
             case (_, _): expect(false, "\(result), expected \(expectation) of \(payload)")
             }
         }
+    }
+
+    private static func withoutRevision(_ reply: MetadataReply) -> MetadataReply {
+        var (put, deleted) = (reply.putResult, reply.deleteResult)
+        put?.revision = 0
+        deleted?.revision = 0
+        return put.map(MetadataReply.put) ?? deleted.map(MetadataReply.deleted) ?? reply
+    }
+
+    /// Each change to an object has a higher revision than all before it.
+    private mutating func compareRevisions(_ changes: [ListedChange]) {
+        for change in changes where change.position.index > compared.index && !change.record.key.isEmpty {
+            let revision = change.record.revision
+            expect(harness.coordinates ? revision > compared.revision : revision == 0, "the revision of \(change)")
+            compared.revision = revision
+        }
+        compared.index = harness.index
     }
 
     private mutating func compareState() throws {
@@ -136,7 +154,9 @@ private struct ModelRun {
             expect(try harness.accessRecord(key) == model.access[key], "access record \(key)")
         }
         expect(try harness.cursors() == model.cursors, "the cursors")
-        let kept = try harness.changes().map {
+        let changes = try harness.changes()
+        compareRevisions(changes)
+        let kept = changes.map {
             MetadataModel.Change(position: $0.position, kind: $0.record.kind, bucket: $0.record.bucket, key: $0.record.key)
         }
         expect(kept == model.changes, "the change feed: \(kept), expected \(model.changes)")
