@@ -130,9 +130,15 @@ package struct LeaseClock: FieldRecord {
     mutating func begin(epoch: UInt64) {
         self.epoch = epoch
         milliseconds += 1
-        // Every second one goes, so that the oldest leases keep most of their age.
-        if starts.count >= Self.startCountMax { starts = stride(from: 0, to: starts.count, by: 2).map { starts[$0] } }
         starts.append(milliseconds)
+        guard starts.count > Self.startCountMax else { return }
+        // The one goes that leaves the smallest gap for its age, so every lease keeps most of its age after any number of epochs.
+        var (densest, densityMax): (Int, UInt64) = (1, 0)
+        for index in 1..<starts.count - 1 {
+            let density = (milliseconds &- starts[index + 1]) / max(1, starts[index + 1] &- starts[index - 1])
+            if density > densityMax { (densest, densityMax) = (index, density) }
+        }
+        starts.remove(at: densest)
     }
 
     package var start: UInt64 { starts.last ?? 0 }

@@ -38,6 +38,9 @@ package struct LeaseKeeper: Sendable {
 
     package init(epoch: UInt64, now: UInt64) { (self.epoch, began, nextSlot) = (epoch, now, now / Self.slotMilliseconds) }
 
+    /// The entries that it holds in memory: two or three for each lease.
+    package var entryCount: Int { slots.values.reduce(deadlines.count + unconfirmed.count + expired.count) { $0 + $1.count } }
+
     // MARK: Keep-alives
 
     /// - Parameter reader: a linearizable state, requested after the question arrived.
@@ -48,12 +51,17 @@ package struct LeaseKeeper: Sendable {
     ) throws(MetadataReadError) -> (answer: LeaseAnswer, confirmation: KeepLeases?)? {
         let clock = try reader.leaseClock()
         guard clock.epoch == epoch else { return nil }
-        var (times, confirmed): ([LeaseTime], [UInt64]) = ([], [])
+        var (times, confirmed, overdue): ([LeaseTime], [UInt64], [UInt64]) = ([], [], [])
         for reference in question.leases {
             let id = reference.id
-            guard let lease = try reader.lease(id), reference.mayUse(lease),
-                var deadline = deadlines[id] ?? (id > lastID ? firstDeadline(lease, clock, now: now) : nil), deadline > now
-            else {
+            guard let lease = try reader.lease(id), reference.mayUse(lease) else {
+                times.append(LeaseTime())
+                continue
+            }
+            var deadline = deadlines[id] ?? (id > lastID ? firstDeadline(lease, clock, now: now) : 0)
+            guard deadline > now else {
+                // It ends before anybody hears that it has, because the next keeper would give it more time.
+                overdue.append(id)
                 times.append(LeaseTime())
                 continue
             }
@@ -66,7 +74,8 @@ package struct LeaseKeeper: Sendable {
             let remaining = deadline - min(deadline, now + Self.marginMilliseconds)
             times.append(LeaseTime(ttlMilliseconds: lease.ttlMilliseconds, remainingMilliseconds: remaining))
         }
-        return (LeaseAnswer(times: times), confirmed.isEmpty ? nil : request(confirmed: confirmed, expired: [], now: now))
+        let needsLog = !confirmed.isEmpty || !overdue.isEmpty
+        return (LeaseAnswer(times: times), needsLog ? request(confirmed: confirmed, expired: overdue, now: now) : nil)
     }
 
     // MARK: Expiry
