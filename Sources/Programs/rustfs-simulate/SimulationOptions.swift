@@ -130,7 +130,8 @@ struct SimulationOptions: ParsableArguments {
                 + "\(result.settings.nodeCount) committed \(statistics.committedCount) leaders \(statistics.leaderCount) faults "
                 + "\(statistics.faultCount) restarts \(statistics.restartCount) snapshots installed \(statistics.installCount) writes "
                 + "\(statistics.acknowledgedCount) refused \(statistics.refusedCount) unknown \(statistics.unknownCount) reads "
-                + "\(statistics.readCount)\(statistics.bodies)\(statistics.restores)\(statistics.upgrades)\(statistics.controls)"
+                + "\(statistics.readCount)\(statistics.bodies)\(statistics.restores)\(statistics.upgrades)"
+                + "\(statistics.controls)\(statistics.coordination)"
         )
         guard let violation = result.violation else { return }
         print("FAILED \(violation)")

@@ -68,6 +68,18 @@ struct SimulationTests {
         #expect(total.restoredCount > 0 && total.installCount > 0 && total.restartCount > 6 && total.leaderCount > 12)
     }
 
+    @Test("Runs with leases, locks, external bodies and request ids reach every case that their invariants are about")
+    func coordination() throws {
+        var total = SimulationStatistics()
+        for seed in 5...7 as ClosedRange<UInt64> {
+            let result = Simulation(SimulationSettings(seed: seed, scenario: try #require(Scenario.named("coordination"))))
+                .run()
+            #expect(result.violation == nil, "seed \(seed): \(result.violation.map { "\($0)" } ?? "")")
+            total.add(result.statistics)
+        }
+        #expect(CoordinationEvent.allCases.filter { total.coordinationEvents[$0] == nil } == [])
+    }
+
     @Test("A run with bodies does all that can be done with them")
     func bodies() throws {
         var total = SimulationStatistics()

@@ -85,6 +85,8 @@ final class SimulatedNode {
 
     var identity: NodeIdentity { NodeIdentity(id, incarnation) }
     var isUp: Bool { process != nil }
+    var version: ClusterVersion { process?.replica.local.version ?? .first }
+    var reader: SimulatedReader { MetadataReader((process?.formerStore ?? store).makeSnapshot(), tier: .all) }
     var reference: ProcessReference { ProcessReference(node: number, life: life) }
 
     func clockReading(at time: UInt64) -> ClockReading { ClockReading(nanoseconds: clock.local(at: time) * 1000) }
@@ -137,6 +139,7 @@ final class NodeProcess {
     var bodies: BodyProcess?
     /// The lifecycle passes in progress, by bucket.
     var scans: [String: LifecycleScan] = [:]
+    var leaseKeeper: LeaseKeeper?
 
     init(
         replica: Replica, settings: ReplicaSettings, applyLimits: ApplyLimits, log: SegmentedLog,

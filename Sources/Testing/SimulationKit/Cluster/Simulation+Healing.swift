@@ -38,6 +38,10 @@ extension Simulation {
         }
         try finishUpgrade()
         try converge()
+        if settings.hasCoordination, hasHealthyQuorum {
+            try drainCoordination()
+            return try converge()
+        }
         try checkCalm()
         guard settings.hasControls, hasHealthyQuorum else { return }
         try drainLifecycle()

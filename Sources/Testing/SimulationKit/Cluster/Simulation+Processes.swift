@@ -167,6 +167,7 @@ extension Simulation {
             replica: replica, settings: settings, applyLimits: drawApplyLimits(), log: log, machine: machine)
         node.process = process
         startBodies(node, process)
+        if self.settings.hasCoordination { awaitCharge(node) }
         try checkFeed(node, process)
         trace.note(.started("log to \(recovered.lastIndex), applied \(machine.appliedIndex)"), node: node.number, at: now)
         schedule(.tick(node.reference), after: UInt64(random.next(in: 1...Int(Self.tickMicroseconds))))
@@ -227,6 +228,7 @@ extension Simulation {
             genesis: try ReferenceReplica(genesis: genesis, tally: tally),
             promotionGapCountMax: Self.promotionGapCountMax, tally: tally)
         if settings.hasControls { checker?.controls = controls.oracle }
+        if settings.hasCoordination { checker?.coordination = coordination.oracle }
     }
 
     /// A node has made the genesis its state, durably: the first to do so says what it is.

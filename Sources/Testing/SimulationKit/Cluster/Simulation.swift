@@ -12,7 +12,7 @@ import ReplicaCore
 package final class Simulation {
     package let settings: SimulationSettings
 
-    var now: UInt64 = 0 { didSet { controls.oracle.now = now } }
+    var now: UInt64 = 0 { didSet { (controls.oracle.now, coordination.oracle.now) = (now, now) } }
     var queue = EventQueue<SimulationEvent>()
     /// Nodes are numbered from 1 on; place 0 is number 1.
     var nodes: [SimulatedNode] = []
@@ -42,6 +42,7 @@ package final class Simulation {
     var restoreRandom: SeededRandom
     var restores = SimulatedRestores()
     var controls: SimulatedControls
+    var coordination: SimulatedCoordination
     var turnRandom: SeededRandom
     var upgradeRandom: SeededRandom
     var faultCount = 0
@@ -61,6 +62,7 @@ package final class Simulation {
         bodyTimes = BodyTimes(&bodyRandom)
         restoreRandom = SeededRandom(seed: settings.seed ^ 0x5265_7374_6f72_6573)
         controls = SimulatedControls(seed: settings.seed, tally: tally)
+        coordination = SimulatedCoordination(seed: settings.seed, tally: tally)
         turnRandom = SeededRandom(seed: settings.seed ^ 0x54_7572_6e73)
         upgradeRandom = SeededRandom(seed: settings.seed ^ 0x5570_6772_6164_6573)
         workload = Workload(clientCount: settings.clientCount, settings: settings, random: random.fork())
@@ -79,6 +81,9 @@ package final class Simulation {
         statistics.eventCount = trace.eventCount
         statistics.evaluations = tally.counts
         statistics.controlEvents = controls.oracle.events
+        statistics.coordinationEvents = coordination.oracle.events
+        // Waiting tasks refer to the simulation, and would keep it in memory.
+        (queue, workload.calls) = (EventQueue(), [:])
         return SimulationResult(
             settings: settings, digest: trace.digest, violation: violation, statistics: statistics,
             lines: violation == nil ? [] : report())
@@ -106,6 +111,7 @@ package final class Simulation {
         if settings.hasBodies, settings.faults.contains(.damagedBodies) { scheduleDamage() }
         if settings.hasRestores { scheduleRestoreTurn() }
         if settings.hasControls { scheduleLifecycleTurn() }
+        if settings.hasCoordination { coordinationTurn() }
         if settings.oldVersion != nil { scheduleUpgrade() }
     }
 
@@ -196,6 +202,10 @@ package final class Simulation {
         case .lifecycle:
             trace.beginEvent(13, node: 0, at: now)
             try lifecycleTurn()
+        case .task(let reference, let work):
+            if let reference, process(reference, event) == nil { return true }
+            trace.beginEvent(14, node: reference?.node ?? 0, at: now)
+            try resume(work)
         }
         return true
     }

@@ -18,6 +18,8 @@ enum SimulationEvent {
     case restore(RestoreTurn)
     case upgrade
     case lifecycle
+    /// Of a process, or of a client.
+    case task(ProcessReference?, () throws -> Void)
 }
 
 /// A process of a node: what is meant for one finds no other.

@@ -59,6 +59,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var upgradeCount = 0
     package var tooNewCount = 0
     package var controlEvents: [ControlEvent: Int] = [:]
+    package var coordinationEvents: [CoordinationEvent: Int] = [:]
     package var evaluations = InvariantCounts()
 
     package init() {}
@@ -89,6 +90,12 @@ package struct SimulationStatistics: Hashable, Sendable {
         return "; " + ControlEvent.allCases.map { "\($0.rawValue) \(controlEvents[$0] ?? 0)" }.joined(separator: ", ")
     }
 
+    /// Of leases, locks, external bodies and request ids, likewise.
+    package var coordination: String {
+        guard !coordinationEvents.isEmpty else { return "" }
+        return "; " + CoordinationEvent.allCases.map { "\($0.rawValue) \(coordinationEvents[$0] ?? 0)" }.joined(separator: ", ")
+    }
+
     package mutating func add(_ other: SimulationStatistics) {
         let counts: [WritableKeyPath<Self, Int>] = [
             \.eventCount, \.committedCount, \.leaderCount, \.faultCount, \.restartCount, \.installCount, \.rebuildCount,
@@ -99,6 +106,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         for count in counts { self[keyPath: count] += other[keyPath: count] }
         virtualMicroseconds += other.virtualMicroseconds
         evaluations.add(other.evaluations)
+        coordinationEvents.merge(other.coordinationEvents, uniquingKeysWith: +)
         controlEvents.merge(other.controlEvents, uniquingKeysWith: +)
     }
 }

@@ -74,7 +74,7 @@ extension ControlledState {
         String(decoding: cursor.withKey { KeySchema.objectKey(in: $0) } ?? [], as: UTF8.self)
     }
 
-    private static func read(
+    static func read(
         _ name: String, _ record: BucketRecord, _ reader: MetadataReader<InMemorySnapshot>
     ) throws(MetadataReadError) -> Bucket {
         var bucket = try Bucket(

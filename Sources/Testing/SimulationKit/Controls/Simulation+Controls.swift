@@ -34,7 +34,7 @@ extension Simulation {
         return .controlled(payload.releasing(at: time(on: node)?.earliest ?? 0))
     }
 
-    private func knowsControls(_ node: SimulatedNode) -> Bool { node.process?.replica.local.version ?? .first >= .controls }
+    private func knowsControls(_ node: SimulatedNode) -> Bool { node.version >= .controls }
 
     /// The restoring node searches a linearizable view, for which the reference state stands in.
     func findsLockConflict(with backup: SimulatedBackup, on node: SimulatedNode) throws(InvariantViolation) -> Bool {
@@ -97,7 +97,7 @@ extension Simulation {
 
     private func work(_ node: SimulatedNode, _ process: NodeProcess) throws(MetadataReadError) -> MetadataChange? {
         if let step = lateStep() { return step }
-        let reader = MetadataReader((process.formerStore ?? node.store).makeSnapshot(), tier: .all)
+        let reader = node.reader
         guard let time = time(on: node), let mark = try reader.timeMark() else { return nil }
         let (passed, day) = (time.earliest, LifecycleDay(milliseconds: controls.oracle.dayMilliseconds))
         if let renewed = mark.renewed(passed: passed, latest: time.latest) {

@@ -26,8 +26,10 @@ extension InvariantChecker {
             let (effects, replacement) = try reference.apply(entry, clients: clients)
             if replacement == nil {
                 try controls?.applied(entry, reference)
+                try coordination?.applied(entry, reference)
             } else {
                 try controls?.restored(entry, reference)
+                try coordination?.restored(reference)
             }
             if !effects.isEmpty { try bodies.committed(effects, at: entry.index, in: configuration) }
             if let replacement { try bodies.restored(replacement.file, at: entry.index, in: configuration) }

@@ -31,6 +31,8 @@ struct InvariantChecker {
     var bodies: BodyRecord
     /// Nil in runs without lifecycle rules, object lock and quotas.
     var controls: ControlsOracle?
+    /// Nil in runs without leases.
+    var coordination: CoordinationOracle?
     let tally: InvariantTally
 
     struct VoteKey: Hashable {

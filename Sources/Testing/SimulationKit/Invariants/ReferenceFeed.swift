@@ -120,15 +120,12 @@ struct ReferenceFeed {
 }
 
 extension Entry {
-    /// Of the operation that it carries, if any.
-    var changes: [MetadataChange] {
+    var operation: MetadataOperation? {
         guard type == .normal, !payload.isEmpty,
-            case .operation(let carried)? = try? Command(decoding: payload), carried.kind == .metadata,
-            let operation = try? MetadataOperation(decoding: carried.operation.span)
-        else { return [] }
-        switch operation.payload {
-        case .change(let change): return [change]
-        case .batchOps(let changes), .transaction(let changes): return changes
-        }
+            case .operation(let carried)? = try? Command(decoding: payload), carried.kind == .metadata
+        else { return nil }
+        return try? MetadataOperation(decoding: carried.operation.span)
     }
+
+    var changes: [MetadataChange] { operation?.payload.changes ?? [] }
 }

@@ -43,6 +43,13 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case expiriesCountOnce = 40
     case nothingExpiredStays = 41
     case quotasHold = 42
+    case leasesLast = 43
+    case deadLeasesEnd = 44
+    case leasedObjectsGoTogether = 45
+    case revisionsGrow = 46
+    case tokensFence = 47
+    case releasedBodiesArrive = 48
+    case requestsApplyOnce = 49
 
     package var title: String {
         switch self {
@@ -91,6 +98,13 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .expiriesCountOnce: "the lifecycle totals count each deletion once"
         case .nothingExpiredStays: "a healed cluster deletes all that has expired, and renews its time mark"
         case .quotasHold: "no write takes usage above a quota, and the recorded usage is exact"
+        case .leasesLast: "a lease lasts for its time to live after each acknowledged keep-alive was sent"
+        case .deadLeasesEnd: "a lease without keep-alives ends, however often the leader changes"
+        case .leasedObjectsGoTogether: "the entry that ends a lease deletes all of its objects, and no others"
+        case .revisionsGrow: "each change gives an object a revision above all earlier ones"
+        case .tokensFence: "holders of a lock have different tokens, and guarded writes come in their order"
+        case .releasedBodiesArrive: "every released body is delivered, and none while it is referenced"
+        case .requestsApplyOnce: "a retried request takes effect at most once, and not at all if it was refused"
         }
     }
 }

@@ -17,11 +17,13 @@ package struct Scenario: Sendable {
     package var upgradePercent = 0
     /// In so many percent of the seeds without large bodies there are lifecycle rules, object lock and quotas.
     package var controlPercent = 0
+    /// In so many percent of the seeds with neither there are leases, locks, external bodies and request ids.
+    package var coordinationPercent = 0
 
     package static let all: [Scenario] = [
         Scenario(
             name: "default", summary: "anything, a different mix for each seed", faults: .everything, bodyPercent: 25,
-            restorePercent: 25, upgradePercent: 20, controlPercent: 25),
+            restorePercent: 25, upgradePercent: 20, controlPercent: 25, coordinationPercent: 25),
         Scenario(name: "no-faults", summary: "a healthy cluster", faults: [], usesAll: true),
         Scenario(
             name: "network", summary: "messages are lost, repeated, late and out of order",
@@ -102,6 +104,10 @@ package struct Scenario: Sendable {
             name: "controls", summary: "lifecycle, object lock and quotas while nodes fail and one clock is a year off",
             faults: [.kills, .powerLoss, .pauses, .partitions, .lateness, .transfers, .forcedSnapshots, .clockSteps],
             usesAll: true, nodeCounts: 3...5, restorePercent: 25, controlPercent: 100),
+        Scenario(
+            name: "coordination", summary: "leases, locks, external bodies and retries while nodes fail and clocks jump",
+            faults: [.kills, .powerLoss, .pauses, .partitions, .lateness, .transfers, .forcedSnapshots, .clockSteps],
+            usesAll: true, nodeCounts: 3...5, restorePercent: 20, upgradePercent: 15, coordinationPercent: 100),
     ]
 
     package static let standard = all[0]

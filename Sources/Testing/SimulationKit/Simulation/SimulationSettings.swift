@@ -24,6 +24,8 @@ package struct SimulationSettings: Hashable, Sendable {
     package var hasBodies: Bool
     /// Two more buckets have lifecycle rules, object lock and quotas.
     package var hasControls: Bool
+    /// More clients use leases, a lock, external bodies and request ids.
+    package var hasCoordination: Bool
     /// A node's loop is busy now and then, and handles several events in its next turn.
     package var hasSharedTurns: Bool
     /// The cluster version of the build that the nodes have before a rolling upgrade; nil: they have the newest from the start.
@@ -51,7 +53,8 @@ package struct SimulationSettings: Hashable, Sendable {
         hasBodies = bodies.chance(scenario.bodyPercent, in: 100)
         var controls = SeededRandom(seed: seed ^ 0x636f_6e74_726f_6c73)
         hasControls = controls.chance(hasBodies ? 0 : scenario.controlPercent, in: 100)
-        if hasControls { self.faults.subtract(.unsteadyClocks) }
+        hasCoordination = controls.chance(hasBodies || hasControls ? 0 : scenario.coordinationPercent, in: 100)
+        if hasControls || hasCoordination { self.faults.subtract(.unsteadyClocks) }
         var others = SeededRandom(seed: seed ^ 0x7570_6772_6164_6573)
         hasSharedTurns = others.chance(3, in: 4)
         if others.chance(scenario.upgradePercent, in: 100) {
@@ -94,6 +97,7 @@ extension SimulationSettings {
         lines.append("begins-empty \(beginsEmpty)")
         lines.append("bodies \(hasBodies)")
         lines.append("controls \(hasControls)")
+        lines.append("coordination \(hasCoordination)")
         lines.append("shared-turns \(hasSharedTurns)")
         if let oldVersion { lines.append("upgrade-from \(oldVersion)") }
         return lines.joined(separator: "\n") + "\n"
@@ -119,6 +123,7 @@ extension SimulationSettings {
                 // Files of earlier builds do not speak of them.
                 settings?.hasBodies = false
                 settings?.hasControls = false
+                settings?.hasCoordination = false
                 settings?.hasSharedTurns = false
                 settings?.oldVersion = nil
                 continue
@@ -138,7 +143,7 @@ extension SimulationSettings {
         }
         let switches: [String: WritableKeyPath<Self, Bool>] = [
             "tiny-limits": \.hasTinyLimits, "begins-empty": \.beginsEmpty, "bodies": \.hasBodies,
-            "shared-turns": \.hasSharedTurns, "controls": \.hasControls,
+            "shared-turns": \.hasSharedTurns, "controls": \.hasControls, "coordination": \.hasCoordination,
         ]
         switch name {
         case "scenario":

@@ -35,7 +35,7 @@ enum Action {
     case trimChanges
     /// A change that no history follows, and the errors that it may be answered with.
     case side(MetadataChange, refusals: [EngineError.Code] = [])
-    /// In the buckets that the `ControlsOracle` watches.
+    /// The `ControlsOracle` or the `CoordinationOracle` judges it.
     case controlled(MetadataOperation.Payload)
     /// What a node does by itself: nothing has named these bodies for long.
     case abandon([BodyID])

@@ -66,7 +66,7 @@ extension Simulation {
             preconditionFailure("a read is no operation")
         }
         // As the engine does: what some member's build could not apply is not proposed.
-        let version = node.process?.replica.local.version ?? .first
+        let version = node.version
         guard version >= payload.neededVersion else {
             statistics.tooNewCount += 1
             return clientIsFree(client)
@@ -108,6 +108,38 @@ extension Simulation {
         schedule(.replica(event), on: node, after: UInt64(workload.random.next(in: 20...200)))
     }
 
+    // MARK: Calls of tasks
+
+    func propose(
+        _ payload: MetadataOperation.Payload, _ attempt: RequestAttempt? = nil, on node: SimulatedNode,
+        then: @escaping (Result<MetadataReply, EngineError>?) throws -> Void
+    ) {
+        guard node.version >= payload.neededVersion else { return soon(on: node) { try then(nil) } }
+        workload.operationCount += 1
+        var call = taskCall(.controlled(payload), node)
+        (call.number, call.then) = (workload.operationCount, then)
+        var operation = MetadataOperation(opID: call.number, timestamp: node.clock.wallMilliseconds(at: now), payload: payload)
+        if attempt != nil { operation.cause = ChangeCause(actor: "client") }
+        operation.cause?.request = attempt
+        let proposal = Proposal(token: begin(call), operation: operation.encoded, level: call.level, deadline: deadline(node))
+        request(.propose(proposal), node)
+    }
+
+    /// - Parameter then: gets a linearizable state, and is not called if the read fails.
+    func awaitRead(on node: SimulatedNode, then: @escaping (SimulatedReader) throws -> Void) {
+        var call = taskCall(.list(CoordinatedState.flatBucket), node)
+        call.then = { _ in try then(node.reader) }
+        let read = ReadRequest(token: begin(call), consistency: .linearizable, minimumIndex: .zero, deadline: deadline(node))
+        workload.calls[read.token.rawValue]?.read = read
+        request(.read(read), node)
+    }
+
+    private func taskCall(_ action: Action, _ node: SimulatedNode) -> Workload.Call {
+        Workload.Call(
+            client: Self.keeperClient, node: node.reference, action: action, invoked: now,
+            committedAtCall: checker?.committed.last ?? .zero)
+    }
+
     // MARK: Outcomes
 
     private func take(_ token: RequestToken) throws(InvariantViolation) -> Workload.Call {
@@ -122,7 +154,8 @@ extension Simulation {
 
     func clientIsFree(_ client: Int) {
         workload.clients[client] = .idle
-        scheduleTurn(client, 30_000)
+        // Leases need seconds to pass, so fewer of a run's events go to these clients.
+        scheduleTurn(client, settings.hasCoordination && workload.isSetUp ? 400_000 : 30_000)
     }
 
     func completed(
@@ -145,6 +178,10 @@ extension Simulation {
         }
         if case .abandon = call.action { abandoned(node) }
         workerHeard(outcome, of: call, node)
+        guard let then = call.then else { return }
+        var result: Result<MetadataReply, EngineError>?
+        if case .committed(_, let outcome) = outcome { result = outcome.results.first }
+        try resume { try then(result) }
     }
 
     /// A process is gone: its clients never learn what came of their calls.
@@ -180,7 +217,7 @@ extension Simulation {
             boundStart: boundStart)
         // Others may see what is past.
         guard request.consistency == .linearizable else { return }
-        try recordRead(call, node)
+        if let then = call.then { try resume { try then(nil) } } else { try recordRead(call, node) }
     }
 
     // MARK: The history
@@ -248,8 +285,7 @@ extension Simulation {
     }
 
     private func recordRead(_ call: Workload.Call, _ node: SimulatedNode) throws(InvariantViolation) {
-        let store = node.process?.formerStore ?? node.store
-        let reader = MetadataReader(store.makeSnapshot(), tier: .all)
+        let reader = node.reader
         do throws(MetadataReadError) {
             switch call.action {
             case .get(let object):

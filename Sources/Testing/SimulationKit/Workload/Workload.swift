@@ -29,6 +29,8 @@ struct Workload {
         /// Of a write that names one.
         var body: StoredBody?
         var read: ReadRequest?
+        /// What a task does next. A write passes its first result, if it is known to be committed.
+        var then: ((Result<MetadataReply, EngineError>?) throws -> Void)?
     }
 
     static let owner = Owner(canonicalID: "simulated", displayName: "")
