@@ -90,7 +90,7 @@ extension ClientRequest {
     func under(_ conditions: RPCConditions) throws(S3Error) -> ClientRequest {
         var request = self
         (request.ifMatch, request.ifNoneMatch) = (try conditions.checkedTags(), conditions.ifAbsent ? ["*"] : [])
-        if conditions.hasIfRevision { request.ifRevision = conditions.ifRevision }
+        if conditions.revision != nil { request.ifRevision = conditions.ifRevision }
         return request
     }
 

@@ -135,7 +135,7 @@ extension MetadataService {
                 },
                 later: { request throws(S3Error) in
                     var source = RenameSource(key: Array(message.key.utf8))
-                    if message.conditions.hasIfRevision { source.ifRevision = message.conditions.ifRevision }
+                    if message.conditions.revision != nil { source.ifRevision = message.conditions.ifRevision }
                     if !message.conditions.ifMatch.isEmpty {
                         source.conditions = ReadConditions()
                         source.conditions?.ifMatch = ETagMatch.list(message.conditions.ifMatch, weak: false)

@@ -157,7 +157,7 @@ extension MetadataService {
 
     private func expectedETag(_ message: RPCSetAttributes, _ request: ClientRequest) async throws(S3Error) -> EntityTag {
         if let etag = EntityTag(unquoted: message.etag) { return etag }
-        guard message.etag.isEmpty, message.conditions.hasIfRevision else {
+        guard message.etag.isEmpty, message.conditions.revision != nil else {
             throw .invalid("etag must be the object's ETag; it may be empty only with if_revision")
         }
         // If the object has another ETag by the time of the change, it has another revision too.

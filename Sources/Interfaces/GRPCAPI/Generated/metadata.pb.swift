@@ -432,22 +432,30 @@ package nonisolated struct RPCConditions: Sendable {
   /// The object must have one of these ETags (at most 16). `*` requires only that the object exists.
   package var ifMatch: [String] = []
 
-  /// The object must have this revision. 0 requires that it does not exist. When any condition fails, `metadata["revision"]` in
-  /// the ErrorInfo gives the current revision.
+  /// A oneof instead of `optional`, which older code generators reject.
+  package var revision: RPCConditions.OneOf_Revision? = nil
+
+  /// The object must have this revision. 0 requires that it does not exist. When any condition fails, `metadata["revision"]`
+  /// in the ErrorInfo gives the current revision.
   package var ifRevision: UInt64 {
-    get {_ifRevision ?? 0}
-    set {_ifRevision = newValue}
+    get {
+      if case .ifRevision(let v)? = revision {return v}
+      return 0
+    }
+    set {revision = .ifRevision(newValue)}
   }
-  /// Returns true if `ifRevision` has been explicitly set.
-  package var hasIfRevision: Bool {self._ifRevision != nil}
-  /// Clears the value of `ifRevision`. Subsequent reads from it will return its default value.
-  package mutating func clearIfRevision() {self._ifRevision = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  package init() {}
+  /// A oneof instead of `optional`, which older code generators reject.
+  package nonisolated enum OneOf_Revision: Equatable, Sendable {
+    /// The object must have this revision. 0 requires that it does not exist. When any condition fails, `metadata["revision"]`
+    /// in the ErrorInfo gives the current revision.
+    case ifRevision(UInt64)
 
-  fileprivate var _ifRevision: UInt64? = nil
+  }
+
+  package init() {}
 }
 
 package nonisolated struct RPCAttributes: Sendable {
@@ -1727,7 +1735,7 @@ package nonisolated struct RPCSetAttributes: Sendable {
 
   package var key: String = String()
 
-  /// The ETag that the object must have.
+  /// The ETag that the object must have. It may be empty if `conditions` has `if_revision`.
   package var etag: String = String()
 
   /// Must not contain tags.
@@ -2940,7 +2948,14 @@ nonisolated extension RPCConditions: SwiftProtobuf.Message, SwiftProtobuf._Messa
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBoolField(value: &self.ifAbsent) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.ifMatch) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self._ifRevision) }()
+      case 3: try {
+        var v: UInt64?
+        try decoder.decodeSingularUInt64Field(value: &v)
+        if let v = v {
+          if self.revision != nil {try decoder.handleConflictingOneOf()}
+          self.revision = .ifRevision(v)
+        }
+      }()
       default: break
       }
     }
@@ -2957,7 +2972,7 @@ nonisolated extension RPCConditions: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.ifMatch.isEmpty {
       try visitor.visitRepeatedStringField(value: self.ifMatch, fieldNumber: 2)
     }
-    try { if let v = self._ifRevision {
+    try { if case .ifRevision(let v)? = self.revision {
       try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
     } }()
     try unknownFields.traverse(visitor: &visitor)
@@ -2966,7 +2981,7 @@ nonisolated extension RPCConditions: SwiftProtobuf.Message, SwiftProtobuf._Messa
   package static func ==(lhs: RPCConditions, rhs: RPCConditions) -> Bool {
     if lhs.ifAbsent != rhs.ifAbsent {return false}
     if lhs.ifMatch != rhs.ifMatch {return false}
-    if lhs._ifRevision != rhs._ifRevision {return false}
+    if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
