@@ -113,6 +113,7 @@ public struct Changes: AsyncSequence, Sendable {
         let withBodies: Bool
         /// In reverse.
         private var page: [Change] = []
+        private var pace = WatchPace()
 
         init(engine: any EngineCore.Engine, request: ListChanges, withBodies: Bool) {
             self.engine = engine
@@ -133,7 +134,10 @@ public struct Changes: AsyncSequence, Sendable {
                 }
                 self.request.goOn(from: found.position)
                 page = found.changes.reversed()
-                if page.isEmpty, found.isLast { await engine.awaitChange(after: found.position.position.index) }
+                pace.found(page.count)
+                if page.isEmpty, found.isLast {
+                    await engine.publication.wait(beyond: found.position.position.index, pace: pace)
+                }
                 if Task.isCancelled { return nil }
             }
             return page.removeLast()
