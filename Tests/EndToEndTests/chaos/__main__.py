@@ -17,7 +17,7 @@ import types
 from support.cluster import Cluster
 from support.disk import SmallDisk
 
-from chaos import bodies, checkpoints, checks, stores
+from chaos import bodies, checkpoints, checks, counter, stores
 from chaos.faults import KINDS, RARE, Faults, draw_schedule
 from chaos.workload import BUCKETS, History, Load
 
@@ -108,6 +108,8 @@ class Run:
         self.watchers = [Watcher(node, self.leaders, self.states) for node in self.cluster.nodes]
         for watcher in self.watchers:
             watcher.start()
+        self.counter = counter.LockedCounter(self.cluster.nodes, self.history, self.options.seed)
+        self.counter.start()
         self.load.start()
         self.body_load.start()
         self.checkpoints.start()
@@ -152,6 +154,7 @@ class Run:
             began = time.monotonic()
             self.cluster.wait_until_ready(120, self.members)
             self.note(f"all are ready {time.monotonic() - began:.1f} s after the end of the faults")
+        self.counter.stop()
         self.load.stop()
         self.body_load.stop()
         self.checkpoints.stop()
@@ -178,6 +181,7 @@ class Run:
             if self.faults.counts["rot"] and not self.has_repaired_rot():
                 self.rot_at_rest()
         self.checkpoints.check(self.members)
+        self.counter.check()
         problems += stores.check(self.cluster.nodes, self.members)
         problems += [text for text in self.history.violations if text not in problems]
         self.look_for_dead()
