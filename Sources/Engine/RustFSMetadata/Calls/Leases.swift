@@ -42,7 +42,10 @@ extension MetadataEngine {
         }
         let owner = core.owner.canonicalID
         let request = GrantLease(account: owner, holder: owner, ttlMilliseconds: UInt64(timeToLive.milliseconds))
-        return try await answering { () async throws(EngineError) in LeaseID(rawValue: try await engine.write(request)) }
+        return try await answering { () async throws(EngineError) in
+            try await engine.requireCoordination()
+            return LeaseID(rawValue: try await engine.write(request))
+        }
     }
 
     /// Renews a lease.

@@ -34,8 +34,9 @@ struct ContenderQueue: Sendable {
     private var prefix: String { name + "/" }
 
     private func checkName() throws(MetadataError) {
-        guard (1...Self.nameByteCountMax).contains(name.utf8.count) else {
-            throw MetadataError(.invalidArgument, "the name must have 1 to \(Self.nameByteCountMax) bytes")
+        guard (1...Self.nameByteCountMax).contains(name.utf8.count), name.utf8.last != UInt8(ascii: "/") else {
+            throw MetadataError(
+                .invalidArgument, "the name must have 1 to \(Self.nameByteCountMax) bytes, and not end with a slash")
         }
     }
 
@@ -64,6 +65,7 @@ struct ContenderQueue: Sendable {
             if place == 0 { return Ownership(queue: self, entry: own) }
         } catch {
             try? await leave(own.key)
+            try Task.checkCancellation()
             throw error
         }
         try? await leave(own.key)
@@ -173,6 +175,8 @@ struct ContenderQueue: Sendable {
         while true {
             try Task.checkCancellation()
             do throws(MetadataError) { return try await list(withFirst: withFirst) } catch {
+                // The engine reports a cancelled listing as `unavailable`.
+                try Task.checkCancellation()
                 guard error.code == .timeout || error.code == .staleRead else { throw error }
             }
             try await Task.sleep(for: Self.retryPause)
