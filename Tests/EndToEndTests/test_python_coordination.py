@@ -3,8 +3,10 @@
 import concurrent.futures
 import contextlib
 import datetime
+import os
 import signal
 import threading
+import time
 
 import grpc
 import pytest
@@ -149,8 +151,8 @@ def test_a_write_whose_answer_is_lost_takes_effect_once(relay, client, bucket, m
 
 def test_a_lease_that_cannot_be_renewed_is_lost_before_it_expires(relay, client, bucket):
     relay.before["KeepAlive"] = [lose] * 1000
-    with connect(relay) as astray, astray.lease(1.5) as lease:
-        watch = client.watch(bucket, kinds=[r.ChangeKind.OBJECT_DELETED])
+    watch = client.watch(bucket, kinds=[r.ChangeKind.OBJECT_DELETED])
+    with connect(relay) as astray, astray.lease(2) as lease:
         client.put_object(bucket, "k", b"", lease=lease)
         assert next(watch).lease_ended and lease.is_lost
         with pytest.raises(r.LeaseLost, match="Connection reset"):
@@ -165,6 +167,7 @@ def test_a_lock_is_fair_and_fences_a_holder_that_lost_it(client, bucket, pool):
             turns.append((number, lock.token))
 
     holder = client.lock(bucket, "l")
+    client.put_object(bucket, "l/nested/no-contender", b"")
     assert client.lock(bucket, "l/nested").acquire(False) and holder.acquire(False)
     assert not client.lock(bucket, "l").acquire(False)
     for number in range(3):
@@ -252,6 +255,58 @@ def test_more_watches_than_one_connection_carries(client, bucket, pool):
     watches = pool.submit(lambda: [client.watch(bucket) for _ in range(110)]).result(20)
     client.put_object(bucket, "k", b"")
     assert {next(watch).key for watch in watches} == {"k"}
+
+
+def test_an_idle_watch_stays_within_the_ping_limit_of_a_proxy(relay, client, bucket, pool):
+    with connect(relay) as proxied:
+        change = pool.submit(next, proxied.watch(bucket))
+        time.sleep(5.5)
+        client.put_object(bucket, "k", b"")
+        assert change.result(20).key == "k" and relay.calls.count(("Watch", None)) == 1
+
+
+def test_writes_that_cannot_be_repeated_wait_through_a_pause(server, bucket, pool):
+    with connect(server, failover_timeout=1.5) as client:
+        writes = [
+            lambda: client.put_object(bucket, "a", b"", write=r.WriteConsistency.EVENTUAL),
+            lambda: client.upload_object(bucket, "b", iter([b"once"])),
+        ]
+        assert all(write() for write in writes)
+        server.process.send_signal(signal.SIGSTOP)
+        try:
+            calls = [pool.submit(write) for write in writes]
+            time.sleep(2)
+        finally:
+            server.process.send_signal(signal.SIGCONT)
+        assert [call.exception(20) for call in calls] == [None, None]
+
+
+def test_late_health_checks_do_not_end_a_transfer_that_moves(relay, bucket):
+    relay.before["Check"] = [lambda context: context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "late")] * 100
+
+    class Source:
+        def __iter__(self):
+            while relay.calls.count(("Check", None)) < 2:
+                time.sleep(0.02)
+                yield b"x"
+
+    with connect(relay) as proxied:
+        proxied.upload_object(bucket, "k", Source())
+    assert [name for name, _ in relay.calls].count("UploadObject") == 1
+
+
+def test_a_forked_child_leaves_the_locks_of_its_parent_alone(client, bucket, monkeypatch):
+    with client.lease(600) as lease, client.lock(bucket, "l", lease=lease) as lock:
+        # A real fork is not safe while other tests' gRPC threads run.
+        with monkeypatch.context() as child:
+            child.setattr(os, "getpid", os.getppid)
+            assert lease.is_lost and not lock.is_held
+            for call in (client.lease, client.lock(bucket, "other").acquire, lock.release):
+                with pytest.raises(RuntimeError):
+                    call()
+            lease.revoke()
+            client.close()
+        assert lock.is_held and client.head_object(bucket, lock.key).lease == lease.id
 
 
 def test_every_kind_of_call_leaves_a_frozen_leader(own_cluster, pool):

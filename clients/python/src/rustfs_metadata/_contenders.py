@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import threading
 
 from ._generated import metadata_pb2 as m
@@ -194,7 +195,7 @@ class Queue:
 
 
 def is_contender(key: str, prefix: str) -> bool:
-    return len(key) > len(prefix) and "/" not in key[len(prefix) :]
+    return re.fullmatch("[0-9a-f]{32}", key[len(prefix) :]) is not None
 
 
 def _is_removal(change: m.Change) -> bool:

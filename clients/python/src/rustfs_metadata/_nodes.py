@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import itertools
+import math
 import os
 import pathlib
 import random
@@ -36,6 +37,8 @@ _FEATURES_SECONDS = 5
 _VERDICTS = (AlreadyExists, InvalidRequest, InvalidState, NotFound, PreconditionFailed)
 # A node allows 100 calls per connection, and further ones wait.
 _WATCH_COUNT_MAX_PER_CONNECTION = 90
+# Leaving a node fails a call that cannot be repeated elsewhere, so such a call waits this many failover timeouts.
+_PATIENCE = 5
 _SILENT = "The node stopped answering."
 _BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
 
@@ -63,6 +66,17 @@ def _channel(endpoint: str, credentials: grpc.ChannelCredentials | None, connect
     return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
 
 
+class _Progress:
+    """When a transfer's node last showed a sign of life, and until when another node could take over."""
+
+    def __init__(self, repeatable_seconds: float = math.inf) -> None:
+        self.heard, self.repeatable_until = now(), now() + repeatable_seconds
+
+    def note(self, message: Result) -> Result:
+        self.heard = now()
+        return message
+
+
 class Node:
     """The connections to one node, each opened when it is first used. All calls raise `MetadataError`."""
 
@@ -72,6 +86,8 @@ class Node:
         self._metadata, self._failover_timeout = tuple(metadata), failover_timeout
         connect_seconds = failover_timeout * 2 / 3
         self._channel = _channel(endpoint, credentials, connect_seconds, failover_timeout)
+        # For writes without a request id. Pings give up after five sixths of the time.
+        self._patient = _channel(endpoint, credentials, connect_seconds, failover_timeout * _PATIENCE * 6 / 5)
         # A connection has a limited number of calls. Watches must not use up those that a release or a keep-alive needs.
         self._connect: Callable[[], grpc.Channel] = lambda: _channel(endpoint, credentials, connect_seconds, failover_timeout)
         self._watches: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
@@ -81,17 +97,19 @@ class Node:
         self._transfers = _channel(endpoint, credentials, connect_seconds, max(60, failover_timeout))
 
     def unary(self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()) -> Answer:
-        call: Any = self._channel.unary_unary(_path(name), _serialize, answer.FromString)
+        channel = self._channel if is_read or headers else self._patient
+        call: Any = channel.unary_unary(_path(name), _serialize, answer.FromString)
         try:
             return call(request, timeout=timeout, metadata=self._metadata + headers)  # type: ignore[no-any-return]
         except grpc.RpcError as error:
             raise error_of(error, is_read=is_read) from None
 
-    def upload(self, name: str, requests: Iterator[Message], answer: type[Answer], headers: Headers) -> Answer:
+    def upload(self, name: str, requests: Iterator[Message], answer: type[Answer], headers: Headers, repeatable_seconds: float) -> Answer:
         method: Any = self._transfers.stream_unary(_path(name), _serialize, answer.FromString)
-        call = method.future(requests, metadata=self._metadata + headers)
+        progress = _Progress(repeatable_seconds)
+        call = method.future(map(progress.note, requests), metadata=self._metadata + headers)
         try:
-            self._supervise(call)
+            self._supervise(call, progress)
             return call.result()  # type: ignore[no-any-return]
         except grpc.FutureCancelledError:
             raise OutcomeUnknown(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None
@@ -111,10 +129,13 @@ class Node:
                 channel = self._watch_channel()
                 call = start(channel)
                 self._watches[channel].add(call)
-        else:
-            call = start(self._transfers)
-            self._supervise(call)
-        return Answers(self, call)
+            return Answers(self, call)
+        call, progress = start(self._transfers), _Progress()
+        self._supervise(call, progress)
+        answers: Answers[Answer] = Answers(self, call, progress)
+        if name != "DownloadObject":
+            progress.repeatable_until = 0  # No other node can continue a listing.
+        return answers
 
     def _watch_channel(self) -> grpc.Channel:
         if self._is_closed:
@@ -131,14 +152,17 @@ class Node:
         method: Any = self._channel.stream_stream(_path("KeepAlive"), _serialize, m.KeepAliveResponse.FromString)
         return method(requests, timeout=timeout, metadata=self._metadata)
 
-    def _supervise(self, call: Any) -> None:
-        """Cancels a transfer if the node stops answering on the other connection."""
+    def _supervise(self, call: Any, progress: _Progress) -> None:
+        """Cancels a transfer that has stalled, if the node also stops answering on the other connection."""
         # gRPC cancels a forgotten call when it is collected, so this must not keep it.
         ended, reference = threading.Event(), weakref.ref(call)
 
         def run() -> None:
+            is_silent = False
             while not ended.wait(self._failover_timeout / 3) and reference() is not None:
-                if self._is_silent():
+                if not (is_silent := self._is_silent(is_silent)):
+                    progress.heard = now()
+                elif now() - progress.heard >= self._failover_timeout * (0.5 if now() < progress.repeatable_until else _PATIENCE):
                     if (transfer := reference()) is not None:
                         transfer.cancel()
                     return
@@ -146,11 +170,13 @@ class Node:
         if call.add_callback(ended.set):
             threading.Thread(target=run, name="rustfs-transfer", daemon=True).start()
 
-    def _is_silent(self) -> bool:
+    def _is_silent(self, was_silent: bool) -> bool:
         try:
             check: Any = self._channel.unary_unary("/grpc.health.v1.Health/Check")
             check(b"", timeout=self._failover_timeout / 2)
         except grpc.RpcError as error:
+            if was_silent and error.code() is grpc.StatusCode.UNAVAILABLE:
+                return True  # The connection was dropped, and has not come back.
             # Other failures do not count: a node that shuts down refuses new calls, but finishes its transfers.
             is_late = re.search("timeout|timed out", error.details() or "", re.IGNORECASE) is not None
             return is_late or error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
@@ -161,7 +187,7 @@ class Node:
     def close(self) -> None:
         with self._lock:
             self._is_closed = True
-        for channel in (self._channel, self._transfers, *self._watches):
+        for channel in (self._channel, self._patient, self._transfers, *self._watches):
             channel.close()
 
 
@@ -176,9 +202,9 @@ def _serialize(message: Message) -> bytes:
 class Answers(Iterator[Answer], Generic[Answer]):
     """What a node answers to one call. Raises `MetadataError`."""
 
-    def __init__(self, node: Node, call: Any) -> None:
+    def __init__(self, node: Node, call: Any, progress: _Progress | None = None) -> None:
         self.node = node
-        self._call = call
+        self._call, self._progress = call, progress or _Progress()
         self._first: Answer | None = self._read()
 
     def __next__(self) -> Answer:
@@ -190,7 +216,7 @@ class Answers(Iterator[Answer], Generic[Answer]):
 
     def _read(self) -> Answer | None:
         try:
-            return next(self._call, None)
+            return self._progress.note(next(self._call, None))
         except grpc.RpcError as error:
             if self._call.cancelled():
                 raise Unavailable(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None

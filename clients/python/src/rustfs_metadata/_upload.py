@@ -33,14 +33,14 @@ class Upload(Generic[Answer]):
     def may_repeat(self) -> bool:
         return self._can_reopen or not self._is_touched
 
-    def send(self, node: Node, _: float, headers: Headers) -> Answer:
+    def send(self, node: Node, rest: float, headers: Headers) -> Answer:
         """One attempt, if the last one may be repeated. Raises what the source raises, or `MetadataError`."""
         with self._lock:
             self._attempt += 1
             self._is_touched = self._is_complete = False
             messages = self._messages(self._attempt)
         try:
-            return node.upload(self._name, messages, self._answer, headers)
+            return node.upload(self._name, messages, self._answer, headers, rest if headers and self._can_reopen else 0)
         except MetadataError as error:
             with self._lock:
                 # What the thread of this attempt still reads goes nowhere.

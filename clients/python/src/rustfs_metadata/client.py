@@ -51,6 +51,8 @@ class Client:
 
     def close(self) -> None:
         """Revokes the leases that the client keeps alive, which releases its locks, and ends all calls."""
+        if self._keeper.is_inherited and self._keeper.leases:
+            return  # gRPC would wait for the calls of threads that only the parent has.
         try:
             self._keeper.close()
         finally:
@@ -354,7 +356,7 @@ class Client:
         return LeaseInfo(answer.ttl_ms / 1000, answer.remaining_ms / 1000, tuple((each.bucket, each.key) for each in answer.objects))
 
     def lock(self, bucket: str, name: str, *, ttl: float = 10, lease: Lease | None = None, value: bytes = b"") -> Lock:
-        """A lock, not yet acquired, whose contenders are the objects directly under `name/`.
+        """A lock, not yet acquired, whose contenders are objects under `name/`.
 
         `ttl`: how long a dead holder keeps it. `lease`: use this lease instead of one with `ttl`. `value`: the body of the entry."""
         return Lock(self._queues, bucket, name, ttl, lease, value)

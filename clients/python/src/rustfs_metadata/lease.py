@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import math
+import os
 import queue
 import threading
 from collections import deque
@@ -59,6 +60,8 @@ class Lease:
     @property
     def remaining(self) -> float:
         """The seconds for which the lease is certain not to expire. 0 once it is lost."""
+        if self._keeper.is_inherited:
+            return 0.0
         with self._keeper.changed:
             return 0.0 if self._ended.is_set() else max(0.0, self._expires - now())
 
@@ -78,6 +81,8 @@ class Lease:
 
     def revoke(self, *, timeout: float | None = None) -> int:
         """Ends the lease unless it has ended, and returns the number of objects deleted. If this fails, the lease expires."""
+        if self._keeper.is_inherited:
+            return 0
         self._keeper.drop(self.id, "was revoked")
         try:
             return 0 if self._keeper.nodes.closed.is_set() else revoke(self._keeper.nodes, self.id, timeout)
@@ -116,8 +121,19 @@ class Keeper:
         self._late: set[Node] = set()
         self._is_running = self._is_closed = False
         self._wakes = math.inf
+        self._process = os.getpid()
+
+    @property
+    def is_inherited(self) -> bool:
+        """This is a forked child. It has none of the threads, and must leave its parent's leases and locks alone."""
+        return os.getpid() != self._process
+
+    def check_process(self) -> None:
+        if self.is_inherited:
+            raise RuntimeError("Leases and locks need a client that was created in this process. Create one after the fork.")
 
     def grant(self, ttl: float, timeout: float | None) -> Lease:
+        self.check_process()
         deadline = now() + (self.nodes.timeout if timeout is None else timeout)
         while True:
             requested = now()
@@ -145,6 +161,8 @@ class Keeper:
                 self.changed.notify()
 
     def close(self) -> None:
+        if self.is_inherited:
+            return
         with self.changed:
             self._is_closed = True
             numbers = list(self.leases)
@@ -205,7 +223,9 @@ class Keeper:
                     while self._late:
                         self.nodes.leave(self._late.pop(), to=node)
                     if node is self.nodes.current:
-                        self._close_streams(keeping=node)
+                        # An idle stream causes pings, and a proxy built on gRPC ends the connection after a few.
+                        soon = now() + self.nodes.failover_timeout
+                        self._close_streams(keeping=node if any(lease._due < soon for lease in self.leases.values()) else None)
         except MetadataError as error:
             cause = str(error)
         stream.close()

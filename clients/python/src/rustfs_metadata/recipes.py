@@ -53,7 +53,7 @@ class _Contender:
     def wait_lost(self, timeout: float | None = None) -> bool:
         """Waits until this may no longer be the holder. Returns False if `timeout` passes first."""
         deadline = math.inf if timeout is None else now() + timeout
-        if entry := self._entry:
+        if (entry := self._entry) and not self._queues.keeper.is_inherited:
             with entry.queue.changed:
                 while not entry.is_lost:
                     if now() >= deadline:
@@ -71,6 +71,7 @@ class _Contender:
         return min(self._nodes.timeout, max(deadline - now(), 2 * self._nodes.failover_timeout))
 
     def _acquire(self, value: bytes, blocking: bool, timeout: float | None) -> bool:
+        self._queues.keeper.check_process()
         if not isinstance(blocking, bool):
             raise TypeError("blocking must be True or False; pass seconds as timeout=")
         if timeout is not None and not (blocking and timeout >= 0):
@@ -110,6 +111,8 @@ class _Contender:
 
     def _release(self) -> bool | None:
         """Returns whether it was still held, or None if it was not acquired."""
+        if self._queues.keeper.is_inherited:
+            return None
         with self._queues.mutex:
             if (entry := self._entry) is None:
                 return None

@@ -172,6 +172,8 @@ class Watch(_Stream[Change, m.WatchResponse]):
     `PositionLost` if changes are missing."""
 
     def __init__(self, nodes: Nodes, request: m.WatchRequest) -> None:
+        # A proxy built on gRPC ends a connection at the fourth ping since it last sent data.
+        request.progress_interval_ms = int(min(nodes.failover_timeout * 2 / 3, 10) * 1000)
         super().__init__(nodes, "Watch", request, m.WatchResponse)
         self._request = request
         self._changes: deque[m.Change] = deque()
