@@ -82,7 +82,10 @@ extension ContractCase {
         let savepoint = transaction.savepoint
         transaction.delete([1], in: first)
         try expectEqual(transaction.get([1], in: first), nil, "after a deletion")
+        for _ in 0..<1000 { transaction.put([9], for: [2], in: first) }
+        try expectEqual(transaction.get([2], in: first), [9], "after sorting across the savepoint")
         transaction.rollBack(to: savepoint)
+        try expectEqual(transaction.get([2], in: first), nil, "a later key after a rollback")
         try expectEqual(transaction.get([1], in: first), [2], "after a rollback")
         transaction.delete([1], in: first)
         transaction.put([7], for: [1], in: first)

@@ -146,13 +146,13 @@ package protocol KeyValueTransaction: AnyObject, KeyValueReader {
     /// It does not see that when it reads.
     /// - Precondition: `family.deletesRanges`.
     func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily)
-    /// All that is gathered so far, to come back to. Its time depends only on the writes since the last one.
+    /// All that is gathered so far, to come back to. Rolling back makes later savepoints invalid.
     var savepoint: TransactionSavepoint { get }
     func rollBack(to savepoint: TransactionSavepoint)
 }
 
 package struct TransactionSavepoint {
-    let overlay: TransactionOverlay
+    let overlay: TransactionOverlay.Savepoint
 }
 
 /// One named figure of a store.

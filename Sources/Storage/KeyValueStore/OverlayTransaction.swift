@@ -35,12 +35,9 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         overlay.deletedRanges.append(TransactionOverlay.DeletedRange(family: family, lowerBound, upperBound))
     }
 
-    package var savepoint: TransactionSavepoint {
-        overlay.sort()
-        return TransactionSavepoint(overlay: overlay)
-    }
+    package var savepoint: TransactionSavepoint { TransactionSavepoint(overlay: overlay.savepoint) }
 
-    package func rollBack(to savepoint: TransactionSavepoint) { overlay = savepoint.overlay }
+    package func rollBack(to savepoint: TransactionSavepoint) { overlay.rollBack(to: savepoint.overlay) }
 
     package func read(
         _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void

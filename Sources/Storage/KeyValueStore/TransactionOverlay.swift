@@ -27,12 +27,17 @@ struct TransactionOverlay {
     /// Most writes are never read again, and most batches are small: writes are sorted only when a read would take long otherwise.
     private struct Family {
         var sorted = SortedBytesMap<Write>()
-        /// Later than all in `sorted`, in the order in which they were made.
-        var unsorted: [Pending] = []
+        /// In the order in which they were made. The first `sortedCount` are in `sorted` too.
+        var writes: [Pending] = []
+        var sortedCount = 0
+
+        var unsorted: Range<Int> { sortedCount..<writes.count }
 
         mutating func sort(_ bytes: [UInt8]) {
-            for pending in unsorted { sorted.put(pending.value.map { Array(bytes[$0]) }, for: Array(bytes[pending.key])) }
-            unsorted = []
+            for pending in writes[unsorted] {
+                sorted.put(pending.value.map { Array(bytes[$0]) }, for: Array(bytes[pending.key]))
+            }
+            sortedCount = writes.count
         }
     }
 
@@ -45,7 +50,7 @@ struct TransactionOverlay {
     /// Of the committed state: writes of the same batch that lie in one of them stay.
     var deletedRanges: [DeletedRange] = []
     private var families: [Family]
-    /// Keys and values of the unsorted writes. Those that a read has sorted stay, unused, until `sort()`.
+    /// Keys and values of all writes.
     private var bytes: [UInt8] = []
 
     init(familyCount: Int) {
@@ -72,8 +77,8 @@ struct TransactionOverlay {
         }
         let pending = Pending(
             fingerprint: Self.fingerprint(key), key: start..<keyEnd, value: unsafe value.map { _ in keyEnd..<bytes.count })
-        if families[family.index].unsorted.isEmpty { families[family.index].unsorted.reserveCapacity(Self.initialWriteCount) }
-        families[family.index].unsorted.append(pending)
+        if families[family.index].writes.isEmpty { families[family.index].writes.reserveCapacity(Self.initialWriteCount) }
+        families[family.index].writes.append(pending)
     }
 
     /// Equal for equal keys, and seldom for others of 8 bytes or more. Shorter ones are few, and compared quickly.
@@ -89,10 +94,24 @@ struct TransactionOverlay {
         return sum
     }
 
-    /// Afterwards a copy, and the next write to either of the two, take no longer for many writes than for few.
-    mutating func sort() {
-        for index in families.indices where !families[index].unsorted.isEmpty { families[index].sort(bytes) }
-        bytes = []
+    /// It counts the writes instead of holding them, because the next write would then copy them all.
+    struct Savepoint {
+        fileprivate let families: [(sorted: SortedBytesMap<Write>, unsorted: Range<Int>)]
+        fileprivate let byteCount: Int
+        fileprivate let deletedRanges: [DeletedRange]
+    }
+
+    var savepoint: Savepoint {
+        Savepoint(families: families.map { ($0.sorted, $0.unsorted) }, byteCount: bytes.count, deletedRanges: deletedRanges)
+    }
+
+    mutating func rollBack(to savepoint: Savepoint) {
+        for (index, (sorted, unsorted)) in savepoint.families.enumerated() {
+            (families[index].sorted, families[index].sortedCount) = (sorted, unsorted.lowerBound)
+            families[index].writes.removeSubrange(unsorted.upperBound...)
+        }
+        bytes.removeSubrange(savepoint.byteCount...)
+        deletedRanges = savepoint.deletedRanges
     }
 
     /// Calls `body` with the index of the family, the key and the value; nil: a deletion. Of two writes to a key, the later one comes
@@ -109,7 +128,8 @@ struct TransactionOverlay {
             }
             unsafe bytes.withUnsafeBytes { bytes in
                 // The ranges are those that `record` has appended.
-                for pending in families[index].unsorted {
+                for place in families[index].unsorted {
+                    let pending = families[index].writes[place]
                     let value = unsafe pending.value.map { unsafe UnsafeRawBufferPointer(rebasing: bytes[$0]) }
                     unsafe body(index, UnsafeRawBufferPointer(rebasing: bytes[pending.key]), value)
                 }
@@ -130,14 +150,14 @@ struct TransactionOverlay {
     func read(_ key: [UInt8], in family: ColumnFamily, _ body: (RawSpan) -> Void) -> Bool? {
         // An unknown family is an error that the committed state below reports.
         guard families.indices.contains(family.index) else { return nil }
-        let (unsorted, fingerprint) = (families[family.index].unsorted, Self.fingerprint(key))
-        for place in unsorted.indices.reversed() where unsorted[place].fingerprint == fingerprint {
+        let (writes, fingerprint) = (families[family.index].writes, Self.fingerprint(key))
+        for place in families[family.index].unsorted.reversed() where writes[place].fingerprint == fingerprint {
             // The pointers do not outlive the comparison.
-            let order = unsafe bytes[unsorted[place].key].withUnsafeBytes { other in
+            let order = unsafe bytes[writes[place].key].withUnsafeBytes { other in
                 unsafe key.withUnsafeBytes { unsafe compareBytes($0, other) }
             }
             guard order == 0 else { continue }
-            guard let value = unsorted[place].value else { return false }
+            guard let value = writes[place].value else { return false }
             unsafe body(bytes.span.extracting(value).bytes)
             return true
         }
