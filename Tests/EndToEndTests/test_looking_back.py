@@ -279,3 +279,24 @@ def test_grpc_looks_back(cluster):
     s3.put_object(Bucket="grpc-past", Key="null", Body=b"")
     unknown = ("FAILED_PRECONDITION", "InvalidBucketState", None)
     assert failure(lambda: list(store.ListObjects(bucket="grpc-past", as_of=moments[0]))) == unknown
+
+
+def test_a_rewind_restores_a_description_and_leaves_leased_keys_alone(cluster):
+    server, bucket = cluster.nodes[0], "described"
+    store = Store(server.grpc_address)
+    store.CreateBucket(bucket=bucket)
+    store.SetBucketVersioning(bucket=bucket, versioning="ENABLED")
+    lease = store.GrantLease(ttl_ms=600_000).lease
+
+    def put(key, description, **fields):
+        store.PutObject(object={"bucket": bucket, "key": key, **fields}, external={"description": description, "etag": "a" * 32})
+
+    put("moved", b"good")
+    put("released", b"lock 1", lease=lease)
+    *_, last = store.ListObjects(bucket=bucket)
+    put("moved", b"bad")
+    put("held", b"lock 2", lease=lease)
+    store.DeleteObject(bucket=bucket, key="released")
+    rewind(server, "--bucket", bucket, "--to", str(last.position.index), "--yes")
+    found = {each.key: each.content.external for page in store.ListObjects(bucket=bucket, with_bodies=True) for each in page.objects}
+    assert found == {"moved": b"good", "held": b"lock 2"}

@@ -248,6 +248,10 @@ package struct ObjectInfo: Hashable, Sendable {
     package var parts: [ObjectPart]
     /// The bytes are elsewhere: what is kept here describes them (`VersionBody.external`).
     package var isExternal = false
+    /// It was written with a lease, even if it is no longer the latest version.
+    package var wasLeased = false
+    /// Of an external body; otherwise 0.
+    package var descriptionHash: UInt64 = 0
     package var revision: UInt64 = 0
     /// The lease that it is attached to, or 0.
     package var lease: UInt64 = 0

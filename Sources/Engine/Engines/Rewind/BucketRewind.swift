@@ -151,22 +151,21 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
         return keys.sorted { $0.key < $1.key }
     }
 
-    /// - Returns: `nil`: the object is as it was.
+    /// - Returns: `nil`: the object is as it was, or belongs to a lease.
     private func settle(_ candidate: Candidate, isTrial: Bool) async throws(EngineError) -> Outcome? {
         let (key, outcome) = (candidate.key, candidate.outcome)
         if outcome == .unknown { return outcome }
+        let old = candidate.then == nil ? nil : try await object(key, at: moment)
+        let current = candidate.now == nil ? nil : try await object(key, at: .index(start))
+        // A copy would outlive the lease, and hiding an object could take a lock from its holder.
+        if old?.wasLeased == true || current?.wasLeased == true { return nil }
         // A copy of what was there is no other object.
-        if let then = candidate.then, let now = candidate.now, then.etag == now.etag, then.size == now.size,
-            let old = try await object(key, at: moment), try await object(key, at: .index(start))?.isSame(as: old) == true
-        {
-            return nil
-        }
+        if let old, current?.isSame(as: old) == true { return nil }
         if isTrial { return outcome }
         let newest = try await newest(of: key)
         guard let id = newest.id else { return .writtenMeanwhile }
         if case .version(let position) = id, position.index > start {
             // This page may have been asked for before, and the answer been lost.
-            let old = try await object(key, at: moment)
             let isDone = old.map { newest.object?.isSame(as: $0) ?? false } ?? (newest.object == nil)
             return isDone ? outcome : .writtenMeanwhile
         }
@@ -207,7 +206,7 @@ extension ObjectInfo {
     /// Whether a client sees a difference, but in time and version.
     fileprivate func isSame(as other: ObjectInfo) -> Bool {
         etag == other.etag && size == other.size && checksum == other.checksum && attributes == other.attributes
-            && owner == other.owner && isExternal == other.isExternal
+            && owner == other.owner && descriptionHash == other.descriptionHash
             && protection?.encryption?.kind == other.protection?.encryption?.kind
             && protection?.encryption?.keyID == other.protection?.encryption?.keyID
     }

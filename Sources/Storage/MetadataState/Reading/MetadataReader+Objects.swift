@@ -29,6 +29,7 @@ package struct FoundVersion: Hashable, Sendable {
             owner: record.owner, bucketVersioning: versioning, parts: parts ?? [])
         info.isExternal = record.flags.contains(.isExternal)
         info.protection = record.protection
+        (info.wasLeased, info.descriptionHash) = (record.lease != 0, info.isExternal ? record.bodyHash : 0)
         (info.revision, info.lease) = (revision, isLatest ? record.lease : 0)
         return info
     }
