@@ -3,6 +3,7 @@
 import statistics
 
 from cluster_rates import Ours, Rates, Theirs, grpc_command, measured
+from clusters import wait_until
 from figures import run_load, say
 
 WATCHERS = 100
@@ -18,6 +19,12 @@ class OursForPrograms(Ours):
 
     def __init__(self, directory):
         super().__init__(directory, speaks_grpc=True)
+
+    def __enter__(self):
+        cluster = super().__enter__().cluster
+        newest = cluster.status(0)["supported_version"]
+        wait_until(lambda: all(cluster.status(member)["version"] == newest for member in range(3)), 30, "the version is raised")
+        return self
 
     def command(self, kind, clients, **options):
         return grpc_command("metadata", self.cluster.grpc_ports, kind, clients, **options)

@@ -52,11 +52,13 @@ type queueContender struct {
 
 // The queue must be empty, so there is nothing to list.
 func (b bucket) contend(prefix string) contender {
-	changes, err := b.client.Watch(context.Background(), &rustfs.WatchRequest{Buckets: []string{b.name}, Prefixes: []string{prefix}})
+	own := prefix + randomText()[:16]
+	request := &rustfs.WatchRequest{Buckets: []string{b.name}, Prefixes: []string{prefix}, ContenderPrefix: own}
+	changes, err := b.client.Watch(context.Background(), request)
 	must(err)
 	_, err = changes.Recv()
 	must(err)
-	return &queueContender{bucket: b, prefix: prefix, lease: b.grant(lockTimeToLive), changes: changes, queue: map[string]uint64{}}
+	return &queueContender{bucket: b, prefix: own, lease: b.grant(lockTimeToLive), changes: changes, queue: map[string]uint64{}}
 }
 
 func randomText() string {
@@ -72,7 +74,7 @@ func identified() context.Context {
 }
 
 func (c *queueContender) lock() int64 {
-	c.key = c.prefix + randomText()
+	c.key = c.prefix + randomText()[:16]
 	object := &rustfs.ObjectToPut{Bucket: c.name, Key: c.key, Lease: uint64(c.lease), Conditions: &rustfs.Conditions{IfAbsent: true}}
 	put, err := c.client.PutObject(identified(), &rustfs.PutObjectRequest{Object: object, Body: &rustfs.PutObjectRequest_Data{}})
 	must(err)

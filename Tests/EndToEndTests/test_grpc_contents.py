@@ -105,3 +105,18 @@ def test_watchers_at_different_paces_get_each_change_once(store, bucket):
     for prefix, watch in zip(prefixes, watches):
         expected = [key for batch in batches for key in batch if key.startswith(prefix)]
         assert [change.key for change in itertools.islice(changes(watch), len(expected))] == expected
+
+
+def test_a_contender_gets_the_changes_that_were_collected_for_it(server, bucket):
+    store = Store(server.grpc_address)
+    watch = store.Watch(buckets=[bucket], contender_prefix="lock/mine", progress_interval_ms=600_000)
+    next(watch)
+    keys, seen = ["lock/a", "lock/b", "lock/mine", "lock/c", "lock/d"], []
+    for key in keys:
+        store.PutObject(object={"bucket": bucket, "key": key})
+    while len(seen) < len(keys):
+        answer = next(watch)
+        seen += [change.key for change in answer.changes]
+        assert answer.position.index >= answer.changes[-1].position.index
+    watch.cancel()
+    assert seen == keys

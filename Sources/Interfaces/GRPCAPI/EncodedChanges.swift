@@ -83,8 +83,8 @@ struct EncodedChanges: Sendable {
         return count
     }
 
-    /// Finishes a message that has all changes up to the end of this stretch, and leaves the buffer empty.
-    func finish(_ message: inout ByteBuffer) throws(GRPCStatus) -> GRPCEncodedMessage {
+    /// Finishes a message that has all changes up to that position, and leaves the buffer empty.
+    func finish(_ message: inout ByteBuffer, at end: CommitPosition) throws(GRPCStatus) -> GRPCEncodedMessage {
         message.writeBytes(try Self.encode(.with { $0.position = RPCPosition(history: history, end) }))
         return GRPCEncodedMessage(encoded: exchange(&message, with: ByteBuffer()))
     }

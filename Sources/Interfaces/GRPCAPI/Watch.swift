@@ -38,6 +38,8 @@ extension MetadataService {
         var written: ContinuousClock.Instant?
         var isAtEnd = false
         var pace = WatchPace()
+        var turn = message.withBodies ? nil : Turn(prefix: message.contenderPrefix)
+        var unsent = ByteBuffer()
         let publication = coordinator.engine.publication
         while true {
             // How a bucket has gone is told first: that is among the changes that are read after it was missed.
@@ -49,11 +51,16 @@ extension MetadataService {
             let count =
                 message.withBodies
                 ? try await watcher.tellWithBodies(stretches, after: changes.after, to: writer)
-                : try await watcher.tell(stretches, after: changes.after, to: writer)
+                : try await watcher.tell(stretches, after: changes.after, to: writer, &unsent, &turn)
             pace.found(count)
             let last = stretches[stretches.count - 1]
             let end = max(last.end, changes.after ?? last.end)
-            if count > 0 {
+            if unsent.readableBytes > 0 {
+                if turn?.takeUrgency() ?? true || missing != nil || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
+                    try await writer.write(try last.finish(&unsent, at: end))
+                    written = .now
+                }
+            } else if count > 0 {
                 written = .now
             } else if (written?.millisecondsAgo ?? interval) >= interval {
                 try await writer.write(.with { $0.position = RPCPosition(history: last.history, end) })
@@ -64,7 +71,8 @@ extension MetadataService {
             guard isAtEnd else { continue }
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
-            let patience = min(interval - min(written?.millisecondsAgo ?? 0, interval), Watcher<Engine>.decisionMilliseconds)
+            var patience = min(interval - min(written?.millisecondsAgo ?? 0, interval), Watcher<Engine>.decisionMilliseconds)
+            if unsent.readableBytes > 0 { patience = Turn.delayMilliseconds }
             await publication.wait(beyond: last.end.index, pace: pace, until: .now + .milliseconds(patience))
         }
     }
@@ -165,21 +173,27 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         decided = .now
     }
 
-    /// Writes the changes behind a position that the caller is to see. - Returns: their number.
+    /// Adds the changes behind a position that the caller is to see to a message, and writes that whenever it is full.
+    /// - Returns: their number.
     func tell(
-        _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>
+        _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>,
+        _ message: inout ByteBuffer, _ turn: inout Turn?
     ) async throws(GRPCStatus) -> Int {
-        var (message, count) = (ByteBuffer(), 0)
-        for (place, stretch) in stretches.enumerated() {
-            count += try stretch.append(to: &message, after: position, sight)
-            if message.readableBytes > (place == stretches.count - 1 ? 0 : MetadataService<Engine>.fullMessageByteCount) {
-                try await writer.write(try stretch.finish(&message))
+        var count = 0
+        for stretch in stretches {
+            count += try stretch.append(to: &message, after: position) { record throws(GRPCStatus) in
+                let sight = try sight(of: record)
+                if sight != .nothing { turn?.note(record) }
+                return sight
+            }
+            if message.readableBytes > MetadataService<Engine>.fullMessageByteCount {
+                try await writer.write(try stretch.finish(&message, at: stretch.end))
             }
         }
         return count
     }
 
-    /// As `tell`. The feed keeps no bodies, so they are read from the present state.
+    /// As `tell`, but writes all of them. The feed keeps no bodies, so they are read from the present state.
     func tellWithBodies(
         _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>
     ) async throws(GRPCStatus) -> Int {

@@ -1966,6 +1966,10 @@ package nonisolated struct RPCWatchRequest: Sendable {
   /// Sets `content` in the changes.
   package var withBodies: Bool = false
 
+  /// For the contenders of a lock: what the caller's own keys start with. While another key is ahead of them, changes to other keys
+  /// are collected for about 100 ms before they are sent. Ignored with `with_bodies`.
+  package var contenderPrefix: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -5603,7 +5607,7 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{3}from_oldest\0\u{1}buckets\0\u{1}prefixes\0\u{3}progress_interval_ms\0\u{1}kinds\0\u{3}with_bodies\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{3}from_oldest\0\u{1}buckets\0\u{1}prefixes\0\u{3}progress_interval_ms\0\u{1}kinds\0\u{3}with_bodies\0\u{3}contender_prefix\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5618,6 +5622,7 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self.progressIntervalMs) }()
       case 6: try { try decoder.decodeRepeatedEnumField(value: &self.kinds) }()
       case 7: try { try decoder.decodeSingularBoolField(value: &self.withBodies) }()
+      case 8: try { try decoder.decodeSingularStringField(value: &self.contenderPrefix) }()
       default: break
       }
     }
@@ -5649,6 +5654,9 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.withBodies != false {
       try visitor.visitSingularBoolField(value: self.withBodies, fieldNumber: 7)
     }
+    if !self.contenderPrefix.isEmpty {
+      try visitor.visitSingularStringField(value: self.contenderPrefix, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -5660,6 +5668,7 @@ nonisolated extension RPCWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.progressIntervalMs != rhs.progressIntervalMs {return false}
     if lhs.kinds != rhs.kinds {return false}
     if lhs.withBodies != rhs.withBodies {return false}
+    if lhs.contenderPrefix != rhs.contenderPrefix {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -58,6 +58,8 @@ class Queue:
 
     def __init__(self, queues: Queues, bucket: str, prefix: str) -> None:
         self.queues, self.nodes, self.bucket, self.prefix = queues, queues.nodes, bucket, prefix
+        # By it the server recognizes this client's entries, and collects the changes that cannot give one of them its turn.
+        self.own_prefix = prefix + os.urandom(8).hex()
         self.changed = threading.Condition(queues.mutex)
         self.revisions: dict[str, int] = {}
         # Counts the events after which a waiter must ask whether its entry still exists. 0 until the first listing.
@@ -163,7 +165,8 @@ class Queue:
     def _follow(self, position: m.Position) -> None:
         """Returns when it is time to list again, or to stop."""
         request = m.WatchRequest(
-            buckets=[self.bucket], prefixes=[self.prefix], after=position, progress_interval_ms=_PROGRESS_MILLISECONDS)
+            buckets=[self.bucket], prefixes=[self.prefix], after=position, progress_interval_ms=_PROGRESS_MILLISECONDS,
+            contender_prefix=self.own_prefix)
         watch = self._watch = self.nodes.stream("Watch", request, m.WatchResponse)
         try:
             for answer in watch:
@@ -208,7 +211,7 @@ class Entry:
 
     def __init__(self, queue: Queue) -> None:
         self.queue = queue
-        self.key = queue.prefix + os.urandom(16).hex()
+        self.key = queue.own_prefix + os.urandom(8).hex()
         self.revision = 0
         self.is_seen = False
         self._is_gone = False

@@ -893,9 +893,10 @@ class UploadPartResponse(_message.Message):
     def __init__(self, part: _Optional[_Union[Part, _Mapping]] = ..., applied_index: _Optional[int] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["after", "buckets", "from_oldest", "kinds", "prefixes", "progress_interval_ms", "with_bodies"]
+    __slots__ = ["after", "buckets", "contender_prefix", "from_oldest", "kinds", "prefixes", "progress_interval_ms", "with_bodies"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKETS_FIELD_NUMBER: _ClassVar[int]
+    CONTENDER_PREFIX_FIELD_NUMBER: _ClassVar[int]
     FROM_OLDEST_FIELD_NUMBER: _ClassVar[int]
     KINDS_FIELD_NUMBER: _ClassVar[int]
     PREFIXES_FIELD_NUMBER: _ClassVar[int]
@@ -903,12 +904,13 @@ class WatchRequest(_message.Message):
     WITH_BODIES_FIELD_NUMBER: _ClassVar[int]
     after: Position
     buckets: _containers.RepeatedScalarFieldContainer[str]
+    contender_prefix: str
     from_oldest: bool
     kinds: _containers.RepeatedScalarFieldContainer[Change.Kind]
     prefixes: _containers.RepeatedScalarFieldContainer[str]
     progress_interval_ms: int
     with_bodies: bool
-    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ..., with_bodies: bool = ...) -> None: ...
+    def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ..., with_bodies: bool = ..., contender_prefix: _Optional[str] = ...) -> None: ...
 
 class WatchResponse(_message.Message):
     __slots__ = ["changes", "position"]

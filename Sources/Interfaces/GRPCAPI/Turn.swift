@@ -1,0 +1,30 @@
+import MetadataState
+
+/// Decides when the watch of a lock's contender is told of changes (`WatchRequest.contender_prefix`). Otherwise each handover would
+/// cost two messages for every contender. It only delays changes, and never omits one.
+struct Turn {
+    static let delayMilliseconds: UInt64 = 50
+    /// With a longer queue it starts over.
+    private static let keyCountMax = 256
+
+    private let prefix: [UInt8]
+    /// The keys that the watch has seen created and not deleted, oldest first. Not knowing earlier ones only makes it tell more.
+    private var keys: [[UInt8]] = []
+    private var hasOwnChange = false
+
+    init?(prefix: String) {
+        if prefix.isEmpty { return nil }
+        self.prefix = Array(prefix.utf8)
+    }
+
+    mutating func note(_ change: borrowing ChangeRecord) {
+        let key = change.key
+        if key.starts(with: prefix) { hasOwnChange = true }
+        if keys.count >= Self.keyCountMax { keys = [] }
+        if let place = keys.firstIndex(of: key) { keys.remove(at: place) }
+        if change.kind == .objectCreated { keys.append(key) }
+    }
+
+    /// Whether the changes since the last call must be sent now.
+    mutating func takeUrgency() -> Bool { exchange(&hasOwnChange, with: false) || keys.first?.starts(with: prefix) == true }
+}
