@@ -58,7 +58,7 @@ class FileStore:
         return self.client.create_multipart_upload(self.bucket, OBJECTS + key)
 
     def put_part(self, upload: MultipartUpload, number: int, data: bytes) -> Part:
-        """If this fails, send the part again before you complete the upload."""
+        """Every part but the last needs 5 MiB. If this fails, send the part again before you complete the upload."""
         with self._new_file(data) as (body, pending, revision):
             part = self.client.upload_part(upload, number, body)
             self.client.delete_object(self.bucket, pending, if_revision=revision)

@@ -183,18 +183,18 @@ def test_every_way_to_lose_a_reference_releases_the_body(cluster, store):
 
 def test_only_the_dead_lease_expires_while_leadership_keeps_moving(cluster, store, open_stream):
     renew = open_stream(store)
-    live, dead = hold(store, "live", 2000), hold(store, "dead", 2000)
+    live, dead = hold(store, "live", 5000), hold(store, "dead", 5000)
 
     def moves_on():
         leader = cluster.wait_for_leader()
         ask(leader, "POST", "/metadata/leadership", {"to": leader.number % 3 + 1})
-        assert renew(live) == 2000
+        assert renew(live) == 5000
         time.sleep(0.45)
         return not exists(store, "dead")
 
     term = cluster.nodes[0].status()["term"]
     wait_until(moves_on, 30, "the end of the dead lease")
-    assert (renew(live), renew(dead), exists(store, "live")) == (2000, 0, True)
+    assert (renew(live), renew(dead), exists(store, "live")) == (5000, 0, True)
     assert cluster.nodes[0].status()["term"] >= term + 2
 
 
@@ -229,11 +229,11 @@ def test_keep_alives_go_on_while_the_disk_is_too_full_to_end_a_lease(start_on_sm
     store.CreateBucket(bucket="held")
     live, renew = hold(store, "live"), open_stream(store)
     assert renew(live) == LONG
-    hold(store, "dead", 1000)
+    dead = hold(store, "dead", 2000)
     disk.fill(60 * MIB)
     assert failure(lambda: store.GrantLease(ttl_ms=LONG))[1] == "StorageFull"
-    time.sleep(1.3)
-    assert renew(live) == LONG
+    time.sleep(2.3)
+    assert (renew(dead), renew(live)) == (0, LONG)
     disk.clear()
     wait_until(lambda: not exists(store, "dead"), 30, "the end of the dead lease")
 

@@ -189,6 +189,7 @@ def test_an_object_is_assembled_from_external_parts(store, s3, bucket, target):
     upload, bodies = store.CreateMultipartUpload(**target).upload, [external(b"one"), external(b"two", 7)]
     assert failure(lambda: upload_part(store, upload, 1, bodies[0], messages.UploadPartRequest(data=b"x"))) == INVALID
     assert failure(lambda: upload_part(store, upload, 1, external(b""))) == INVALID
+    assert failure(lambda: upload_part(store, upload, 1, external(bytes(1025)))) == INVALID
     store.CompleteMultipartUpload(upload=upload, parts=[upload_part(store, upload, *each) for each in enumerate(bodies, 1)])
     found = store.GetObject(**target)
     assert (list(found.external_parts), found.WhichOneof("body")) == (bodies, None)

@@ -78,7 +78,7 @@ struct ClusterTests {
 
             // Without a quorum, nobody can tell a holder that its lease has ended.
             let outcome = await code {
-                try await engines[0].withLease(timeToLive: .seconds(1)) { [other = engines[1]] _ in
+                try await engines[0].withLease(timeToLive: .seconds(3)) { [other = engines[1]] _ in
                     await other.close()
                     await waitForCancellation()
                 }

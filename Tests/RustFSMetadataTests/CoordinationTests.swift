@@ -80,7 +80,9 @@ struct CoordinationTests {
         try await withEngine { engine in
             let (lock, lease) = (Lock("job", in: "data", on: engine), try await engine.grantLease(timeToLive: long))
             // None of these is a contender.
-            for key in ["job", "job/", "jobs/a", "job/inner/a"] { try await engine.putObject(key, in: "data", .bytes([])) }
+            for key in ["job", "job/", "job/spec", "jobs/a", "job/inner/a"] {
+                try await engine.putObject(key, in: "data", .bytes([]))
+            }
             let old = try #require(try await lock.tryAcquire(lease: lease))
             #expect(try await lock.tryAcquire(lease: lease) == nil)
             try await old.release()

@@ -1,6 +1,7 @@
 import Authorization
 import Encryption
 import Engines
+import FoundationEssentials
 import GRPCServer
 import MetadataState
 import SharedOperations
@@ -72,6 +73,9 @@ extension MetadataService {
         _ number: UInt16, _ external: RPCExternalBody, _ request: ClientRequest
     ) async throws(S3Error) -> RPCPart {
         let content = try PutContent(external: external)
+        guard external.description_p.count <= ExternalParts.descriptionByteCountMax else {
+            throw .invalid("the description of a part can have at most \(ExternalParts.descriptionByteCountMax) bytes")
+        }
         guard content.etag.partCount == 0 else { throw .invalid("the etag of a part cannot end in -N") }
         return try await permitted(request) { request throws(S3Error) in
             let upload = try request.uploadReference()

@@ -66,7 +66,7 @@ extension MetadataService {
             encryption: try objects.encryption(nil, for: request),
             originalMilliseconds: try originalTime(object.modifiedMs, request))
         return try PutDescription(request, protection: protection) {
-            () throws(S3Error) in try StoredAttributes(object.attributes)
+            () throws(S3Error) in object.hasAttributes ? try StoredAttributes(object.attributes) : StoredAttributes()
         }
     }
 

@@ -143,7 +143,7 @@ extension S3Error {
 
     fileprivate var doubtingEarlierAttempts: S3Error {
         if code == Self.reusedRequestID.code { return .reusedRequestID }
-        return status.code >= 500 && !isOutcomeUnknown ? doubting("An earlier attempt may have taken effect.") : self
+        return isOutcomeUnknown ? self : doubting("An earlier attempt may have taken effect.")
     }
 
     private func doubting(_ remark: String) -> S3Error {

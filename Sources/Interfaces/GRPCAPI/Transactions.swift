@@ -32,12 +32,18 @@ extension MetadataService {
             throw .invalid("a transaction can have at most \(MetadataOperation.batchCountMax) operations")
         }
         var steps: [Step] = []
+        steps.reserveCapacity(message.operations.count)
         for (index, operation) in message.operations.enumerated() {
             place = index
             // Many decisions take long, and other requests wait.
             if index % 50 == 49 { await Task.yield() }
-            steps.append(try Step(operation, by: caller))
-            steps[index].request = try await access.admitted(steps[index].request)
+            var step = try Step(operation, by: caller)
+            if let right = access.rightAtHand(of: step.request) {
+                step.request.admit(right)
+            } else {
+                step.request = try await access.admitted(step.request)
+            }
+            steps.append(step)
         }
         place = nil
         let puts = steps.compactMap { if case .put(let put) = $0.operation { put } else { nil } }
@@ -62,7 +68,7 @@ extension MetadataService {
         var changes: [MetadataChange] = []
         // Of each change: its operation, and whether it only checks what the right to that depends on.
         var origins: [(place: Int, isGuard: Bool)] = []
-        var written: Set<ObjectName> = []
+        var written = Set<ObjectName>(minimumCapacity: steps.count)
         for (index, step) in steps.enumerated() {
             place = index
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)

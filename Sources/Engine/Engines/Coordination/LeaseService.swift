@@ -82,11 +82,14 @@ package final class LeaseService: Sendable {
         }
         guard let confirmation = found?.confirmation else { return found?.answer }
         do throws(EngineError) { try await engine.write(confirmation) } catch {
+            // An overdue lease can end once there is space. Until then it must not hold up the others.
+            if error.code == .noSpace, confirmation.confirmed.isEmpty { return found?.answer }
             // Other keep-alives are stuck behind this question. The epoch ends, so that their leases do not run out meanwhile.
             if question.renews, error.code != .preconditionFailed { keeper.withLock { $0 = nil } }
             return nil
         }
-        return found?.answer
+        // One entry deletes a limited number of objects, so some of the overdue leases may be left.
+        return confirmation.expired.count > 1 ? await answer(question) : found?.answer
     }
 
     /// Returns when cancelled.

@@ -5,7 +5,7 @@ import MetadataState
 /// The queue behind locks and elections, in the same layout as the Python client's.
 ///
 /// Each attempt puts its own key, `NAME/` and 32 random hexadecimal digits, so attempts that share a lease exclude each other, and
-/// a repeated release cannot remove a later entry. The direct child of `NAME/` with the lowest revision is the owner.
+/// a repeated release cannot remove a later entry. The entry with the lowest revision is the owner.
 ///
 /// Every decision comes from one linearizable listing. The change feed only says when to list again, so gaps in it do no harm.
 struct ContenderQueue: Sendable {
@@ -157,8 +157,9 @@ struct ContenderQueue: Sendable {
         var first: SmallObject?
         do throws(EngineError) {
             let (history, end) = try await store.engine.listAllObjects(request) { [request] page in
-                // `NAME/` itself is no child. S3 tools create such keys as folders.
-                for (index, object) in page.objects.enumerated() where object.key.bytes != request.prefix {
+                for (index, object) in page.objects.enumerated() {
+                    let digits = object.key.bytes.dropFirst(request.prefix.count)
+                    guard digits.count == 32, digits.allSatisfy({ "0123456789abcdef".utf8.contains($0) }) else { continue }
                     let revision = page.stamps[index].revision
                     entries.append(Entry(key: object.key.description, revision: revision))
                     if withFirst, revision < first?.info.revision ?? .max { first = page.contents[index] }

@@ -15,7 +15,7 @@ public struct Lock: Sendable {
     private let queue: ContenderQueue
 
     /// - Parameters:
-    ///   - name: 1 to 991 bytes, without a slash at the end. Every object directly under `name/` counts as a contender.
+    ///   - name: 1 to 991 bytes, without a slash at the end. The contenders are objects under `name/`.
     ///   - bucket: An existing bucket. If it is versioned, each attempt leaves a version and a delete marker behind.
     ///   - engine: An open engine.
     public init(_ name: String, in bucket: String, on engine: any MetadataEngine) {

@@ -88,6 +88,8 @@ package struct ReleaseQueue: FieldRecord {
 package enum ExternalParts {
     /// Leaves 200 bytes for each of 10,000 parts, and fits a gRPC client's default message size.
     package static let byteCountMax = 2 << 20
+    /// Of one part. Aborting an upload copies all its descriptions into the queue in one log entry.
+    package static let descriptionByteCountMax = 1024
 
     package static func descriptions(in bytes: RawSpan) throws(RecordDamage) -> [[UInt8]] {
         var reader = RecordReader("ExternalParts")

@@ -22,7 +22,7 @@ extension ReadObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(.readObject, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.readObject, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: !withBody)
     }
 
     package static func unwrap(_ reply: MetadataReply) -> ReadResult? {

@@ -25,6 +25,8 @@ def put_request(
         conditions=conditions(if_absent, if_match, if_revision), lease=lease_id(lease), modified_ms=modified_ms(modified))
     if isinstance(body, ExternalBody):
         return m.PutObjectRequest(object=target, external=body._message())
+    if isinstance(body, tuple) and any(isinstance(part, ExternalBody) for part in body):
+        raise TypeError("external parts need a multipart upload")
     if isinstance(body, (str, int)):
         raise TypeError(f"body must be bytes, not {type(body).__name__}")
     return m.PutObjectRequest(object=target, data=bytes(body))
