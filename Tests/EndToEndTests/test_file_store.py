@@ -11,8 +11,8 @@ from support.cluster import wait_until
 from support.rpc import ROOT, USERS
 
 sys.path.append(str(ROOT / "Examples" / "file-store"))
-from file_store import PENDING, FileStore  # noqa: E402
-from rustfs_metadata import Client, NotFound, PreconditionFailed  # noqa: E402
+from file_store import PENDING, FileStore
+from rustfs_metadata import Client, NotFound, PreconditionFailed
 
 KEYS = [f"key-{number}" for number in range(8)]
 
@@ -83,7 +83,7 @@ def test_every_object_has_its_file_and_every_file_its_object(own_cluster, tmp_pa
         for each in client.list_multipart_uploads("files"):
             client.abort_multipart_upload(each.upload)
         store.collect()
-        bodies = [store.get(key) for key in store.keys()]
+        bodies = [store.get(key) for key in store.keys()]  # noqa: SIM118  (not a dictionary)
         assert bodies and all(map(is_whole, bodies))
         assert sorted(path.read_bytes() for path in folder.iterdir()) == sorted(bodies)
 

@@ -1,5 +1,6 @@
 """Clients that increment a counter under a lock. The write itself has no condition, so only the lock prevents lost updates."""
 
+import itertools
 import random
 import threading
 import time
@@ -47,7 +48,7 @@ class LockedCounter:
                             lock.release()
                 except MetadataError:
                     continue
-                except Exception as error:
+                except Exception as error:  # noqa: BLE001  (a thread that died silently would hide the failure)
                     self.history.violation(f"a client of the counter failed: {error!r}")
 
     def increment(self, client, lock, dice):
@@ -79,6 +80,6 @@ class LockedCounter:
         if not 0 < done <= final <= done + unknown:
             self.history.violation(f"the counter is at {final} after {done} increments and {unknown} with an unknown outcome")
         ordered = sorted(self.increments)
-        for earlier, later in zip(ordered, ordered[1:]):
+        for earlier, later in itertools.pairwise(ordered):
             if earlier[0] == later[0] or earlier[1] >= later[1]:
                 return self.history.violation(f"two increments (value, fencing token) conflict: {earlier} and {later}")
