@@ -49,12 +49,7 @@ require_swift() {
 }
 
 # The compilers allocate heavily, and run faster with jemalloc on huge pages.
-swift_build() {
-    local flags=()
-    # .ci/run creates this file in a checkout that has not been built yet.
-    if [[ -e .build/without-debug-info ]]; then flags=(-debug-info-format none); fi
-    LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always swift build "${flags[@]}" "$@"
-}
+swift_build() { LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always swift build "$@"; }
 
 # build_quietly ARGUMENT...: `swift build` with the arguments, showing how far it is; its output only when it fails.
 build_quietly() {
