@@ -45,7 +45,7 @@ let package = Package(
 
         module("Sources/Storage/BodyIdentity", ["Checksum"]),
         .systemLibrary(name: "CRocksDB", path: "Sources/Storage/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-        module("Sources/Storage/CRocksDBLogger"),
+        module("Sources/Storage/CRocksDBLogger", ["CChecksum"]),
         module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBLogger"]),
         module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
         module(
@@ -270,7 +270,7 @@ let package = Package(
             ["Addresses", "OpenID", "Crypto", "CryptoExtras", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
         tests(
             "Tests/PeerTransportTests",
-            ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix"]),
+            ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
         tests(
             "Tests/RaftStorageTests", ["Checksum", "FileAccess", "FileAccessTestKit", "Raft", "RaftStorage", "RandomTestKit"]),
         tests("Tests/RaftTests", ["Raft"]),

@@ -24,6 +24,8 @@ struct FormatDocumentTests {
                 ("bytes that the length counts, at most", PeerHandshake.restByteCountMax),
                 ("flag: cluster is there", Int(PeerHandshake.hasClusterFlag)),
                 ("flag: receiver incarnation is there", Int(PeerHandshake.hasIncarnationFlag)),
+                ("flag: lane key is there", Int(PeerHandshake.hasLaneKeyFlag)),
+                ("bytes of a lane key", PeerHandshake.laneKeyByteCount),
             ]),
         Table(section: "Handshake", header: ["lane", "code"], rows: PeerLane.allCases.map { ("\($0)", Int($0.rawValue)) }),
         Table(

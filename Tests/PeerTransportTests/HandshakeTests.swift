@@ -80,7 +80,7 @@ struct HandshakeTests {
         let longer = Self.bytes(of: Self.samples[0]) {
             $0.writeRepeatingByte(9, count: 100)
             $0.setInteger(UInt16(151), at: 8, endianness: .little)
-            $0.setInteger(UInt8(0xFF), at: 12)
+            $0.setInteger(~PeerHandshake.hasLaneKeyFlag, at: 12)
         }
         #expect(try read(longer) == Self.samples[0])
         let reason = Self.bytes(of: Self.samples[3]) { $0.setInteger(UInt8(77), at: 11) }
@@ -90,7 +90,8 @@ struct HandshakeTests {
     @Test(
         "What cannot be is malformed, its checksum right or not",
         arguments: [
-            (10, [0]), (10, [4]), (11, [4]), (13, [2, 0, 1, 0]), (25, [0, 0, 0, 0, 0, 0, 0, 0]), (8, [50, 0]), (8, [1, 4]),
+            (10, [0]), (10, [4]), (12, [4]), (11, [4]), (13, [2, 0, 1, 0]), (25, [0, 0, 0, 0, 0, 0, 0, 0]), (8, [50, 0]),
+            (8, [1, 4]),
             (8, [0, 0]),
         ] as [(Int, [UInt8])])
     func malformed(place: Int, change: [UInt8]) {

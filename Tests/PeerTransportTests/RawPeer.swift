@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import NIOSSL
 import PeerTransport
 import Synchronization
 import Testing
@@ -67,6 +68,17 @@ final class RawPeer: Sendable {
             var (reader, bytes) = (PeerHandshakeReader(), received)
             return try reader.next(from: &bytes)
         }
+    }
+
+    /// Goes on in TLS, as with a lane key, and believes any acceptor.
+    func secure(_ context: NIOSSLContext) async throws {
+        try await send([LaneKey.marker])
+        // The other end may have closed already.
+        try? await channel.eventLoop.submit { [channel] in
+            let handler = try NIOSSLClientHandler(
+                context: context, serverHostname: nil, customVerificationCallback: { $1.succeed(.certificateVerified) })
+            try channel.pipeline.syncOperations.addHandler(handler, position: .first)
+        }.get()
     }
 
     /// The other end may close before all is written.

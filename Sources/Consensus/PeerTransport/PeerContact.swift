@@ -9,6 +9,8 @@ package struct PeerContact: Sendable, Hashable {
     var version: UInt16?
     /// By which of `PeerTransportTLS`' ways that lane speaks with it.
     var way = 0
+    /// What the peer has sent on that lane.
+    var laneKey: [UInt8]?
 
     package init(node: UInt64, incarnation: UInt64?, address: String) {
         self.node = node

@@ -26,7 +26,8 @@ extension PeerTransport {
         let connection = OutgoingConnection(
             route: route, incarnation: peer.contact.incarnation ?? peer.leading?.peer?.incarnation,
             version: peer.contact.version ?? peer.leading?.version,
-            way: isBulk ? peer.contact.way : peer.leading?.way ?? route.way, transport: self)
+            way: isBulk ? peer.contact.way : peer.leading?.way ?? route.way,
+            laneKey: isBulk ? peer.contact.laneKey : peer.leading?.laneKey, transport: self)
         route.state = .active(connection)
         entered(count: 1)
         connect(to: address).assumeIsolated().whenComplete { [self] result in
@@ -54,7 +55,10 @@ extension PeerTransport {
         guard !connection.isClosed else { return channel.close(promise: nil) }
         do {
             channel.write(PeerOpening.encoded(connection.route.lane), promise: nil)
-            if let handler = try tls?.clientHandler(host: address.host, way: connection.way) {
+            if let laneKey = connection.laneKey {
+                channel.write(ByteBuffer(integer: LaneKey.marker), promise: nil)
+                try channel.pipeline.syncOperations.addHandler(LaneKey(laneKey).clientHandler())
+            } else if let handler = try tls?.clientHandler(host: address.host, way: connection.way) {
                 try channel.pipeline.syncOperations.addHandler(handler)
             }
             try channel.pipeline.syncOperations.addHandler(connection)

@@ -195,7 +195,7 @@ package final class PeerTransport: @unchecked Sendable {
             changed.append(peer)
             let isSame =
                 peer.contact.address == contact.address && peer.contact.version == contact.version
-                && peer.contact.way == contact.way
+                && peer.contact.way == contact.way && peer.contact.laneKey == contact.laneKey
             if known == nil || !isSame || !peer.isOf(contact.incarnation) { moved.append(peer) }
             peer.contact = contact
         }
@@ -218,6 +218,7 @@ package final class PeerTransport: @unchecked Sendable {
             var contact = peer.contact
             if let found = peer.leading {
                 (contact.incarnation, contact.version, contact.way) = (found.peer?.incarnation, found.version, found.way)
+                contact.laneKey = found.laneKey
             }
             return contact
         }

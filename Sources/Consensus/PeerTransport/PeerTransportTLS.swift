@@ -13,6 +13,8 @@ package struct PeerTransportTLS: Sendable {
     private let server: NIOSSLContext
     /// Connections without any of this are taken too, and dialled where the peer speaks nothing else.
     package var allowsPlain = false
+    /// This node's, if it has a secret.
+    package var laneKey: LaneKey?
 
     /// How many ways there are for a dialler.
     var wayCount: Int { clients.count + (allowsPlain ? 1 : 0) }
@@ -27,7 +29,14 @@ package struct PeerTransportTLS: Sendable {
         return try NIOSSLClientHandler(context: clients[way], serverHostname: isAddress ? nil : host)
     }
 
-    func serverHandler() -> NIOSSLServerHandler { NIOSSLServerHandler(context: server) }
+    /// - Parameter bytes: the first ones after the opening. The marker of a lane key is taken off them.
+    func serverHandler(for bytes: inout ByteBuffer, on lane: PeerLane) -> NIOSSLServerHandler {
+        guard let laneKey, lane != .control, bytes.readableBytesView.first == LaneKey.marker else {
+            return NIOSSLServerHandler(context: server)
+        }
+        bytes.moveReaderIndex(forwardBy: 1)
+        return laneKey.serverHandler()
+    }
 
     /// What the end of a handshake says of the configuration; nil: nothing that the error does not. BoringSSL's errors have no
     /// codes here.
@@ -67,6 +76,7 @@ extension PeerTransportTLS {
                 return PSKServerIdentityResponse(key: key.bytes)
             }
             self.server = try NIOSSLContext(configuration: server)
+            laneKey = try LaneKey()
         } catch {
             throw .unusableSecret(reason: "\(error)")
         }

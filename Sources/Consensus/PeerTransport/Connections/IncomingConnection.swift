@@ -79,11 +79,14 @@ final class IncomingConnection: ChannelInboundHandler {
     /// What came before the connection was moved here goes through TLS first; only then the socket is read.
     private func replay() {
         guard phase == .handshaking, let context else { return }
-        let moved = early
-        early = ByteBuffer()
-        context.pipeline.fireChannelRead(moved)
+        readEarlyBytes(context)
         context.pipeline.fireChannelReadComplete()
         do { try context.channel.syncOptions?.setOption(.autoRead, value: true) } catch { close() }
+    }
+
+    private func readEarlyBytes(_ context: ChannelHandlerContext) {
+        // NIOSSL takes an empty read for the end of the stream.
+        if early.readableBytes > 0 { context.pipeline.fireChannelRead(exchange(&early, with: ByteBuffer())) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -93,8 +96,8 @@ final class IncomingConnection: ChannelInboundHandler {
                 early.writeBuffer(&input)
                 var rest = early
                 guard let lane = try PeerOpening.lane(from: &rest) else { return }
-                // Where there are two kinds of connections, what follows tells which this is.
-                guard transport.tls?.allowsPlain != true || rest.readableBytes > 0 else { return }
+                // What follows tells how the connection is secured.
+                guard transport.tls == nil || rest.readableBytes > 0 else { return }
                 (input, early) = (rest, ByteBuffer())
                 self.lane = lane
                 guard begin(context, &input) else { return }
@@ -129,8 +132,9 @@ final class IncomingConnection: ChannelInboundHandler {
         phase = .handshaking
         guard let tls = transport.tls, !tls.isPlain(rest) else { return true }
         do {
+            early = rest
             try secure(context.pipeline.syncOperations, tls)
-            context.pipeline.fireChannelRead(rest)
+            readEarlyBytes(context)
         } catch {
             transport.failed(self, error, address: context.remoteAddress)
             close()
@@ -140,7 +144,7 @@ final class IncomingConnection: ChannelInboundHandler {
 
     /// Puts TLS before this handler.
     func secure(_ pipeline: ChannelPipeline.SynchronousOperations, _ tls: PeerTransportTLS) throws {
-        let handler = tls.serverHandler()
+        let handler = tls.serverHandler(for: &early, on: lane)
         try pipeline.addHandler(handler, position: .before(self))
         belowTLS = try pipeline.context(handler: handler)
     }
@@ -186,8 +190,9 @@ final class IncomingConnection: ChannelInboundHandler {
     private func answer(
         _ kind: PeerHandshake.Kind, versions: ClosedRange<UInt16>, as sender: PeerIdentity, to dialler: PeerIdentity
     ) {
-        let answer = PeerHandshake(
+        var answer = PeerHandshake(
             kind, versions: versions, sender: sender, receiverNode: dialler.node, receiverIncarnation: dialler.incarnation)
+        if kind == .welcome(.control), belowTLS != nil { answer.laneKey = transport.tls?.laneKey?.bytes }
         context?.writeAndFlush(wrapOutboundOut(answer.encoded()), promise: nil)
     }
 

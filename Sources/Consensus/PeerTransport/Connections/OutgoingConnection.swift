@@ -47,6 +47,8 @@ final class OutgoingConnection: ChannelInboundHandler {
     private(set) var version: UInt16?
     /// Of `PeerTransportTLS`.
     let way: Int
+    /// On the control lane, the one that the peer has sent. On the others, the one to use.
+    private(set) var laneKey: [UInt8]?
 
     private var phase = Phase.opening
     private var context: ChannelHandlerContext?
@@ -68,10 +70,11 @@ final class OutgoingConnection: ChannelInboundHandler {
     private var progress: (byteCount: Int, at: NIODeadline) = (0, .distantPast)
 
     /// - Parameter version: that of the lane that leads; for that itself nil.
-    init(route: PeerRoute, incarnation: UInt64?, version: UInt16?, way: Int, transport: PeerTransport) {
+    init(route: PeerRoute, incarnation: UInt64?, version: UInt16?, way: Int, laneKey: [UInt8]?, transport: PeerTransport) {
         self.route = route
         self.version = version
         self.way = way
+        self.laneKey = laneKey
         self.transport = transport
         expected = (route.node, incarnation)
     }
@@ -129,6 +132,7 @@ final class OutgoingConnection: ChannelInboundHandler {
             guard self.version ?? version == version else {
                 return transport.failed(self, PeerDialFault.otherVersionThanLeading)
             }
+            if lane == .control, transport.tls?.laneKey != nil { laneKey = answer.laneKey }
             open(answer.sender, version)
         }
     }

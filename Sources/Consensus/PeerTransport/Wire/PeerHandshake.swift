@@ -16,6 +16,8 @@ package struct PeerHandshake: Sendable, Hashable {
     package var receiverNode: UInt64
     /// Nil: the sender does not know.
     package var receiverIncarnation: UInt64?
+    /// In a welcome: the bytes of the `LaneKey` for the other lanes.
+    package var laneKey: [UInt8]?
 
     package init(
         _ kind: Kind, versions: ClosedRange<UInt16>, sender: PeerIdentity, receiverNode: UInt64, receiverIncarnation: UInt64?
@@ -37,13 +39,15 @@ extension PeerHandshake {
     package static let magic: [UInt8] = Array("rfs-peer".utf8)
     /// Magic and length.
     package static let prefixByteCount = 10
-    /// What follows the length in this version; a later one may put more before the checksum, which this one skips.
+    /// What follows the length, without a lane key. A later version may put more before the checksum, which this one skips.
     package static let restByteCount = 51
     package static let restByteCountMax = 1024
     package static let byteCount = prefixByteCount + restByteCount
     static let checksumByteCount = 4
     package static let hasClusterFlag: UInt8 = 1
     package static let hasIncarnationFlag: UInt8 = 2
+    package static let hasLaneKeyFlag: UInt8 = 4
+    package static let laneKeyByteCount = 32
 
     /// What ends a handshake of which everything else is there.
     package static func checksum(of bytes: ByteBuffer) -> UInt32 { bytes.checksum }
@@ -51,7 +55,7 @@ extension PeerHandshake {
     package func encoded() -> ByteBuffer {
         var buffer = ByteBufferAllocator().buffer(capacity: Self.byteCount)
         buffer.writeBytes(Self.magic)
-        buffer.writeInteger(UInt16(Self.restByteCount), endianness: .little)
+        buffer.writeInteger(UInt16(Self.restByteCount + (laneKey?.count ?? 0)), endianness: .little)
         let (code, detail): (UInt8, UInt8) =
             switch kind {
             case .hello(let lane): (1, lane.rawValue)
@@ -61,12 +65,14 @@ extension PeerHandshake {
         buffer.writeInteger(code)
         buffer.writeInteger(detail)
         buffer.writeInteger(
-            (sender.cluster == nil ? 0 : Self.hasClusterFlag) | (receiverIncarnation == nil ? 0 : Self.hasIncarnationFlag))
+            (sender.cluster == nil ? 0 : Self.hasClusterFlag) | (receiverIncarnation == nil ? 0 : Self.hasIncarnationFlag)
+                | (laneKey == nil ? 0 : Self.hasLaneKeyFlag))
         buffer.writeInteger(versions.lowerBound, endianness: .little)
         buffer.writeInteger(versions.upperBound, endianness: .little)
         for number in [sender.cluster ?? 0, sender.node, sender.incarnation, receiverNode, receiverIncarnation ?? 0] {
             buffer.writeInteger(number, endianness: .little)
         }
+        buffer.writeBytes(laneKey ?? [])
         buffer.writeInteger(Self.checksum(of: buffer), endianness: .little)
         return buffer
     }
@@ -102,6 +108,10 @@ extension PeerHandshake {
             cluster: flags & Self.hasClusterFlag == 0 ? nil : cluster, node: node, incarnation: incarnation)
         receiverNode = receiver
         self.receiverIncarnation = flags & Self.hasIncarnationFlag == 0 ? nil : receiverIncarnation
+        if flags & Self.hasLaneKeyFlag != 0 {
+            guard bytes.readableBytes >= Self.laneKeyByteCount + Self.checksumByteCount else { throw .malformedHandshake }
+            laneKey = bytes.readBytes(length: Self.laneKeyByteCount)
+        }
     }
 }
 
