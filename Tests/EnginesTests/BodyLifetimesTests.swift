@@ -122,4 +122,42 @@ struct BodyLifetimesTests {
         lifetimes.endLookup(later, pinning: [])
         #expect(removed.all == [5, 4])
     }
+
+    private func reservation(_ sequences: [UInt64]) -> BodyReservation {
+        var reservation = BodyReservation(runBodyCountMax: 2)
+        for sequence in sequences { reservation.append(body(sequence)) }
+        return reservation
+    }
+
+    @Test("A reserved body stays until its range is let go, and until no other reservation or pin needs it")
+    func reserved() {
+        let removed = Removed()
+        let lifetimes = removed.makeLifetimes()
+        let lookup = lifetimes.beginLookup()
+        lifetimes.release((1...8).map(body))
+        let (first, second) = (lifetimes.reserve(reservation([2, 3, 5, 6, 7])), lifetimes.reserve(reservation([3])))
+        lifetimes.endLookup(lookup, pinning: [body(6)])
+        #expect(removed.all == [1, 4, 8])
+        lifetimes.unreserve(first, through: body(5))
+        #expect(removed.all == [1, 4, 8, 2])
+        lifetimes.unreserve(first, through: nil)
+        #expect(removed.all == [1, 4, 8, 2, 5, 7])
+        lifetimes.unreserve(second, through: nil)
+        lifetimes.unpin([body(6)])
+        #expect(removed.all == [1, 4, 8, 2, 5, 7, 3, 6])
+    }
+
+    @Test("A hold forgets that reserved bodies were released, because the restored state may name them")
+    func reservedAndHeld() {
+        let removed = Removed()
+        let lifetimes = removed.makeLifetimes()
+        let number = lifetimes.reserve(reservation([1, 2]))
+        lifetimes.release([body(1)])
+        lifetimes.hold()
+        lifetimes.resume()
+        lifetimes.release([body(2)])
+        #expect(removed.all == [])
+        lifetimes.unreserve(number, through: nil)
+        #expect(removed.all == [2])
+    }
 }

@@ -15,8 +15,9 @@ import Synchronization
 ///   checkpoint (links) ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
 /// ```
 ///
-/// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority. Bodies that the state names are kept for as long, whatever is deleted
-/// meanwhile. A failure leaves nothing; a crash may leave `<path>.….partial`, which can be removed.
+/// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority.
+/// Bodies that belong in the file are kept until they are copied, whatever is deleted meanwhile.
+/// A failure leaves nothing; a crash may leave `<path>.….partial`, which can be removed.
 package final class BackupExporter: Sendable {
     /// Bytes that are written at once: what else the disk is asked for meanwhile waits for no more. A multiple of a body's block.
     private static let chunkByteCount = 2 * BodyFormat.blockByteCount
@@ -133,13 +134,10 @@ package final class BackupExporter: Sendable {
     ) async -> Result<BackupFile, BackupError> {
         logger.info(
             "Writing a snapshot file", metadata: ["path": "\(request.path)", "with_data": "\(request.withData)"])
-        // Before the checkpoint: what that names is kept until the end.
-        let lookup = source.bodies.lifetimes.beginLookup()
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) {
             result = .success(try await export(request, in: directory, threads))
         } catch { result = .failure(error) }
-        source.bodies.lifetimes.endLookup(lookup, pinning: [])
         report(result, request)
         return result
     }
@@ -180,8 +178,8 @@ package final class BackupExporter: Sendable {
     private func export(
         _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
-        let source = source
-        var exported = try await BackupError.blocking(on: threads) { () throws(BackupError) in try ExportedState(source) }
+        var (exported, reservation) = try await makeCheckpoint(request, threads)
+        defer { source.bodies.lifetimes.unreserve(reservation, through: nil) }
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) {
             var lost: [LostObject] = []
@@ -191,12 +189,30 @@ package final class BackupExporter: Sendable {
                     try exported.givingUp(bodies)
                 }
             }
-            var file = try await write(exported, request, in: directory, threads)
+            var file = try await write(exported, request, reservation, in: directory, threads)
             file.lost = lost
             result = .success(file)
         } catch { result = .failure(error) }
         _ = await threads.runBlocking { [exported] in exported.remove() }
         return try result.get()
+    }
+
+    /// No body is deleted from before the checkpoint until those that belong in the file are reserved.
+    private func makeCheckpoint(
+        _ request: BackupRequest, _ threads: NIOThreadPool
+    ) async throws(BackupError) -> (ExportedState, reservation: Int) {
+        try await BackupError.blocking(on: threads) { [source] () throws(BackupError) in
+            let lifetimes = source.bodies.lifetimes
+            let lookup = lifetimes.beginLookup()
+            defer { lifetimes.endLookup(lookup, pinning: []) }
+            let exported = try ExportedState(source)
+            do throws(BackupError) {
+                return (exported, lifetimes.reserve(request.withData ? try exported.makeReservation() : BodyReservation()))
+            } catch {
+                exported.remove()
+                throw error
+            }
+        }
     }
 
     /// Reads every body once, because the header and the store must be final before the first body is written.
@@ -233,7 +249,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func write(
-        _ exported: ExportedState, _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
+        _ exported: ExportedState, _ request: BackupRequest, _ reservation: Int, in directory: String, _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         let (source, program, created) = (source, program, clock())
         let header = try await BackupError.blocking(on: threads) { () throws(BackupError) in
@@ -257,6 +273,7 @@ package final class BackupExporter: Sendable {
             if header.hasBodies {
                 try await forEachBody(of: exported, threads) { body async throws(BackupError) in
                     try await copy(body, to: writer, &pace, threads)
+                    source.bodies.lifetimes.unreserve(reservation, through: body.id)
                 }
             }
             return try await checking(exported, threads) { [self] () throws(BackupError) in

@@ -13,7 +13,7 @@ package struct ExportedState: Sendable {
     private let fileSystem: any FileSystem
 
     /// Bodies that are asked for at once.
-    static let pageCount = 1000
+    package static let pageCount = 1000
     /// Beside a running server. The check of the records needs the filters of several files at a time.
     private static let exportCacheByteCount = 64 << 20
 
@@ -117,8 +117,7 @@ package struct ExportedState: Sendable {
     ///
     /// - Throws: `.state`.
     func check() throws(BackupError) {
-        let snapshot = snapshot
-        let report = try BackupError.records { () throws(MetadataStoreFailure) in try StateChecker.check(snapshot) }
+        let report = try snapshot.checkRecords()
         // Not the problems themselves: they contain users' keys, and this goes to the log and the status.
         guard report.isConsistent else {
             throw .state(
@@ -148,13 +147,23 @@ package struct ExportedState: Sendable {
             index: machine.appliedIndex, digest: machine.digest, figures: figures, hasBodies: request.withData, files: files)
     }
 
+    /// Blocks for as long as it takes to read the names of all bodies.
+    func makeReservation() throws(BackupError) -> BodyReservation {
+        var reservation = BodyReservation()
+        try StoredReferences.forEach(in: snapshot) { body in
+            reservation.append(body.id)
+            return true
+        }
+        return reservation
+    }
+
     /// The bodies that the state names, in order, behind one; empty at the end.
-    package func bodies(after last: BodyID?) throws(BackupError) -> [StoredBody] {
+    package func bodies(after last: BodyID?, countMax: Int = pageCount) throws(BackupError) -> [StoredBody] {
         var bodies: [StoredBody] = []
         let start = last.map { KeySchema.body($0) + [0] } ?? []
         try StoredReferences.forEach(in: snapshot, from: start) { body in
             bodies.append(body)
-            return bodies.count < Self.pageCount
+            return bodies.count < countMax
         }
         return bodies
     }

@@ -10,9 +10,7 @@ extension OpenedBackup {
     ///
     /// - Throws: `.damaged`: the state contradicts itself or the header.
     func check(_ snapshot: RocksDBSnapshot) throws(BackupError) {
-        let report = try readingState { () throws(BackupError) in
-            try BackupError.records { () throws(MetadataStoreFailure) in try StateChecker.check(snapshot) }
-        }
+        let report = try readingState { () throws(BackupError) in try snapshot.checkRecords() }
         if let problem = report.problems.first {
             throw .damaged(path: path, reason: "its state is inconsistent (\(problem))")
         }

@@ -107,7 +107,7 @@ struct ApplyHarness {
 
     /// Checks the whole store; the digest that the machine kept must be the one that the records add up to.
     func expectConsistent(_ comment: Comment? = nil, sourceLocation: SourceLocation = #_sourceLocation) throws {
-        let report = try StateChecker.check(store.makeSnapshot())
+        let report = try StateChecker.check(store.makeSnapshot(), sliceVersionCount: 2) { $0() }
         #expect(report.problems == [], comment, sourceLocation: sourceLocation)
         #expect(report.digest == machine.digest, comment, sourceLocation: sourceLocation)
         #expect(report.appliedIndex == machine.appliedIndex, comment, sourceLocation: sourceLocation)

@@ -77,6 +77,33 @@ import Testing
         }
     }
 
+    @Test("A record that no version accounts for is found, wherever the slices end", arguments: [1, 2, 100])
+    func strays(sliceVersionCount: Int) throws {
+        let (bucket, position) = (BucketID(1), CommitPosition(index: 1, offset: 0))
+        var harness = try Self.filled()
+        try harness.make(Sample.put("b", "a"))
+        let contents = try harness.contents()
+        let newestNull = contents[KeySchema.objects.index][0]
+        let entry = NullIndexRecord(position: CommitPosition(index: harness.index, offset: 0))
+        var strays: [(ColumnFamily, key: [UInt8], value: [UInt8], problem: String)] = [
+            (KeySchema.manifests, newestNull, contents[KeySchema.manifests.index][1], "it belongs to no version"),
+            (KeySchema.system, KeySchema.nullIndex(bucket, Array("a".utf8)), entry.encode(), "the null index does not match"),
+        ]
+        let keys = ["0", "a", "c", "k", "z"].map { KeySchema.version(bucket, Array($0.utf8), position) }
+        for key in keys + [[UInt8](repeating: 0xFF, count: 9)] { strays.append((KeySchema.inline, key, [1], "to no record")) }
+        try harness.store.flush()
+        for (family, key, value, problem) in strays {
+            let store = InMemoryStore(checkpoint: harness.store.durableState())
+            let transaction = store.makeTransaction()
+            transaction.put(value, for: key, in: family)
+            try store.commit(transaction, durability: .buffered)
+            let report = try StateChecker.check(store.makeSnapshot(), sliceVersionCount: sliceVersionCount) { $0() }
+            let found = report.problems.filter { !$0.contains("digest") }
+            #expect(found.count == 1 && found[0].contains(problem), "\(key): \(found)")
+            #expect(try report.problems == StateChecker.check(store.makeSnapshot()).problems)
+        }
+    }
+
     @Test("A skipped entry of the log moves the applied index and nothing else")
     func skip() throws {
         let harness = try Self.filled()

@@ -48,10 +48,7 @@ struct RestoreBench {
         if let replacement = entries.count == 1 ? try machine.replacement(at: entries[0]) : nil {
             let backup = try #require(backup, "that was not expected: \(replacement)")
             let next = try StoreBytes.load(backup.bytes)
-            let transaction = next.makeTransaction()
-            report = try machine.replaceMetadata(
-                with: next.makeSnapshot(), keeping: store.makeSnapshot(), at: entries[0], in: transaction)
-            try next.commit(transaction, durability: .synced)
+            report = try machine.replaceMetadata(with: next, keeping: store.makeSnapshot(), at: entries[0])
             store = next
         } else {
             let transaction = store.makeTransaction()
@@ -313,6 +310,35 @@ struct RestoreApplyTests {
         #expect(settled.restore?.settled == index && settled.restore?.unsettled == [])
         #expect(try bench.apply(.settleRestores(index)).restore == nil)
         try bench.check()
+    }
+
+    @Test("Tombstones are carried over in pages, whose size does not change the state")
+    func tombstonePages() throws {
+        let ids = (1...6).map { BodyID(origin: 7, sequence: $0) }
+        var bench = try RestoreBench()
+        try bench.operation(1, TestOperations.bytes(.abandonBodies([ids[2]])))
+        let backup = try bench.backup()
+        try bench.operation(1, TestOperations.bytes(.abandonBodies(ids)))
+        try bench.step(2, .begin(RestoreBench.first))
+        let command = bench.command(2, .restore, bench.replacement(of: backup).encoded())
+        let old = bench.store.makeSnapshot()
+        var states: Set<[UInt8]> = []
+        for count in [1, 4, 6, 100] {
+            let next = try StoreBytes.load(backup.bytes)
+            var machine = try ReplicatedStateMachine(loading: old)
+            _ = try machine.replaceMetadata(with: next, keeping: old, at: bench.entry(command), tombstoneCountMax: count)
+            next.loseUnflushed()
+            let reader = next.makeSnapshot()
+            let kept = try ids.filter { try reader.read(KeySchema.abandoned($0), in: KeySchema.system, tier: .all) { _ in } }
+            #expect(kept == ids)
+            #expect(try StateChecker.check(reader).problems == [])
+            states.insert(try StoreBytes.dump(next))
+        }
+        #expect(states.count == 1)
+        var metadata = try MetadataStateMachine(loading: old)
+        let rest = try metadata.keepAbandonedBodies(
+            of: old, from: KeySchema.abandonedPrefix, countMax: 4, in: bench.store.makeTransaction())
+        #expect(rest == KeySchema.abandoned(ids[4]))
     }
 
     @Test("So many at most wait for members that are away")

@@ -47,10 +47,7 @@ extension ApplyBench {
         let entry = Entry(index: index.next, term: Term(2), payload: Command.operation(operation).encoded())
         guard let backup, try machine.replacement(at: entry) != nil else { return try apply([entry]).operations.first?.result }
         let next = InMemoryStore(checkpoint: backup.checkpoint)
-        let transaction = next.makeTransaction()
-        let report = try machine.replaceMetadata(
-            with: next.makeSnapshot(), keeping: store.makeSnapshot(), at: entry, in: transaction)
-        try next.commit(transaction, durability: .synced)
+        let report = try machine.replaceMetadata(with: next, keeping: store.makeSnapshot(), at: entry)
         (store, index) = (next, report.index)
         return report.operations.first?.result
     }

@@ -75,10 +75,7 @@ extension StateBench {
         var machine = machine
         #expect(try machine.replacement(at: entry) != nil)
         return try storage.restore(5, at: entry.index, entry.term) { store in
-            let transaction = store.makeTransaction()
-            _ = try machine.replaceMetadata(
-                with: store.makeSnapshot(), keeping: old.makeSnapshot(), at: entry, in: transaction)
-            try store.commit(transaction, durability: .synced)
+            _ = try machine.replaceMetadata(with: store, keeping: old.makeSnapshot(), at: entry)
         }
     }
 }

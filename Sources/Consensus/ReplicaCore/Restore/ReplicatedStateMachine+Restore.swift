@@ -16,8 +16,8 @@ extension Entry {
 ///
 ///     if let replacement = try machine.replacement(at: entry) {
 ///         (fetch the file, make a store of it)
-///         report = try machine.replaceMetadata(with: file's state, keeping: old state, at: entry, in: transaction of the new store)
-///         (commit, synced; let the new store take the old one's place)
+///         report = try machine.replaceMetadata(with: new store, keeping: old state, at: entry)
+///         (let the new store take the old one's place)
 ///     }
 extension ReplicatedStateMachine {
     /// - Returns: the state that must take this one's place at the entry, which is the next one to be applied; nil: there is
@@ -47,24 +47,33 @@ extension ReplicatedStateMachine {
     /// rules. It has the bodies' tombstones of both. `self` is the state machine of the other store then.
     ///
     /// - Parameters:
-    ///   - reader: of the store that was made of the file.
+    ///   - store: was made of the file. It is changed in several commits, of which the last is synced, so a restart must not use it
+    ///     before this returns.
     ///   - old: of the store that this machine was of until now.
-    ///   - transaction: of the new store; its commit must follow, synced.
+    ///   - tombstoneCountMax: in one commit, which bounds the memory. It has no effect on the resulting state.
     /// - Precondition: `replacement(at:)` has asked for it.
     /// - Throws: `.store`, also where the new store is not what the entry says. The machine is of no further use then.
-    package mutating func replaceMetadata(
-        with reader: some KeyValueReader, keeping old: some KeyValueReader, at entry: Entry,
-        in transaction: some KeyValueTransaction
+    package mutating func replaceMetadata<Store: KeyValueStore>(
+        with store: Store, keeping old: some KeyValueReader, at entry: Entry, tombstoneCountMax: Int = 10_000
     ) throws(ApplyFailure) -> ApplyReport {
         guard let replacement = try replacement(at: entry) else { preconditionFailure("no entry asks for another state") }
         var report = ApplyReport(index: entry.index, term: entry.term)
+        var transaction = store.makeTransaction()
         do throws(MetadataStoreFailure) {
-            var metadata = try MetadataStateMachine(loading: reader)
+            var metadata = try MetadataStateMachine(loading: store.makeSnapshot())
             guard metadata.appliedIndex == replacement.index.rawValue, metadata.digest == replacement.digest else {
                 throw .damaged(RecordDamage("AppliedRecord", "it is not the state that the log asks for"))
             }
+            var start = KeySchema.abandonedPrefix
+            while let next = try metadata.keepAbandonedBodies(
+                of: old, from: start, countMax: tombstoneCountMax, in: transaction)
+            {
+                do throws(KeyValueStoreError) { try store.commit(transaction, durability: .buffered) } catch {
+                    throw .store(error)
+                }
+                (start, transaction) = (next, store.makeTransaction())
+            }
             try metadata.leaveCluster(in: transaction)
-            try metadata.keepAbandonedBodies(of: old, in: transaction)
             try adopt(metadata, in: transaction)
         } catch { throw .store(error) }
         restore.preparation = nil
@@ -72,6 +81,9 @@ extension ReplicatedStateMachine {
         report.restore = restore
         report.hasReplacedState = true
         try finishReplacement(of: old, at: entry, in: transaction, &report)
+        do throws(KeyValueStoreError) { try store.commit(transaction, durability: .synced) } catch {
+            throw .store(.store(error))
+        }
         return report
     }
 

@@ -16,6 +16,8 @@ import Synchronization
 /// 4. `endLookup` pins what was found and ends the lookup in one step, so that nothing falls between the two.
 ///
 /// What is released while pinned goes when the last pin does. Waiting is short: a lookup reads one record.
+///
+/// A backup needs too many bodies to pin each, so it ends its lookup with a `BodyReservation` instead.
 package final class BodyLifetimes: Sendable {
     private let state = Mutex(BodyLifetimesState())
     private let remove: @Sendable ([BodyID]) -> Void
@@ -37,6 +39,16 @@ package final class BodyLifetimes: Sendable {
 
     package func unpin(_ bodies: [BodyID]) {
         removeOutsideOfLock(state.withLock { $0.unpin(bodies) })
+    }
+
+    /// Keeps the bodies that a lookup has found beyond its end. Call it before `endLookup`.
+    ///
+    /// - Returns: the number for `unreserve`.
+    package func reserve(_ reservation: BodyReservation) -> Int { state.withLock { $0.reserve(reservation) } }
+
+    /// The reserved bodies up to `last` are no longer needed. Nil ends the reservation.
+    package func unreserve(_ number: Int, through last: BodyID?) {
+        removeOutsideOfLock(state.withLock { $0.unreserve(number, through: last) })
     }
 
     /// The commit that took the last references to `bodies` is durable and its view is published.
@@ -74,6 +86,8 @@ struct BodyLifetimesState {
     private var lookupCounts: CircularBuffer<Int> = [0]
     private var releases: CircularBuffer<Release> = []
     private var pins: [BodyID: Pin] = [:]
+    private var reservations: [(number: Int, bodies: BodyReservation)] = []
+    private var reservationCount = 0
     var isHeld = false
 
     private var oldestEpoch: UInt64 { epoch - UInt64(lookupCounts.count - 1) }
@@ -95,6 +109,22 @@ struct BodyLifetimesState {
         isHeld = true
         releases = []
         for id in pins.keys { pins[id]?.isReleased = false }
+        for place in reservations.indices { reservations[place].bodies.forgetReleased() }
+    }
+
+    mutating func reserve(_ reservation: BodyReservation) -> Int {
+        reservationCount += 1
+        reservations.append((reservationCount, reservation))
+        return reservationCount
+    }
+
+    mutating func unreserve(_ number: Int, through last: BodyID?) -> [BodyID] {
+        guard let place = reservations.firstIndex(where: { $0.number == number }) else {
+            preconditionFailure("a reservation was used after its end")
+        }
+        let released = reservations[place].bodies.drop(through: last)
+        if last == nil { reservations.remove(at: place) }
+        return released.filter { !keep($0) }
     }
 
     mutating func release(_ bodies: [BodyID]) -> [BodyID] {
@@ -126,10 +156,15 @@ struct BodyLifetimesState {
         var removable: [BodyID] = []
         while let first = releases.first, first.epoch <= oldestEpoch {
             releases.removeFirst()
-            for body in first.bodies {
-                if pins[body] == nil { removable.append(body) } else { pins[body]?.isReleased = true }
-            }
+            for body in first.bodies where !keep(body) { removable.append(body) }
         }
         return removable
+    }
+
+    /// Leaves a released body with a reservation or a pin that needs it. Returns false if there is none.
+    private mutating func keep(_ body: BodyID) -> Bool {
+        for place in reservations.indices where reservations[place].bodies.keep(body) { return true }
+        pins[body]?.isReleased = true
+        return pins[body] != nil
     }
 }

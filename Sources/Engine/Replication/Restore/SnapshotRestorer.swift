@@ -3,6 +3,7 @@ import BodyIdentity
 import BodyReplication
 import Engines
 import FileAccess
+import Glibc
 import KeyValueStore
 import Logging
 import MetadataState
@@ -19,17 +20,20 @@ import Synchronization
 ///                └── any failure: cancel; nothing has changed
 /// ```
 ///
-/// What blocks runs on a thread of its own.
+/// What blocks runs on a thread of its own, with low priority. Bodies are handled a page at a time.
 package final class SnapshotRestorer: Sendable {
     private struct State {
         var progress: RestoreProgress?
         var task: Task<Result<RestoredSnapshot, RestoreError>, Never>?
         var isClosed = false
+        var pageBodyCount = 0
         weak var engine: ReplicatedEngine?
     }
 
     /// Bytes that are read at once.
     private static let chunkByteCount = 256 << 10
+    /// Sent bodies that a failed restore deletes at once. The search for orphans finds the others.
+    private static let discardCountMax = 100_000
     /// For so long a member may take to say what it has; it may be behind by so much.
     private static let memberMilliseconds: UInt64 = 15_000
     /// For the beginning and the end.
@@ -59,13 +63,19 @@ package final class SnapshotRestorer: Sendable {
     /// Of the one that began last; nil: none has.
     package var progress: RestoreProgress? { state.withLock { $0.progress } }
 
-    /// Begins. - Throws: `.busy`, `.stopped`.
+    /// Begins.
+    ///
+    /// - Parameter pageBodyCount: bodies that the members are asked about at once; nil: as many as a message takes.
+    /// - Throws: `.busy`, `.stopped`.
     @discardableResult
-    package func start(_ path: String) throws(RestoreError) -> Task<Result<RestoredSnapshot, RestoreError>, Never> {
+    package func start(
+        _ path: String, pageBodyCount: Int? = nil
+    ) throws(RestoreError) -> Task<Result<RestoredSnapshot, RestoreError>, Never> {
         try state.withLock { state throws(RestoreError) in
             if state.isClosed { throw .stopped }
             if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.path) }
             state.progress = RestoreProgress(path: path)
+            state.pageBodyCount = pageBodyCount ?? BodyMessage.holdsCountMax
             let task = Task { await run(path) }
             state.task = task
             return task
@@ -102,7 +112,7 @@ package final class SnapshotRestorer: Sendable {
         }
     }
 
-    private func did(_ byteCount: Int) { change { $0.doneByteCount += UInt64(byteCount) } }
+    private func did(_ byteCount: Int) { change { $0.doneByteCount = min($0.byteCount, $0.doneByteCount + UInt64(byteCount)) } }
 
     // MARK: One restore
 
@@ -137,7 +147,9 @@ package final class SnapshotRestorer: Sendable {
     private func verify(_ path: String, on threads: NIOThreadPool) async throws(RestoreError) -> RestoredSnapshot {
         let (fileSystem, keyValuePath) = (fileSystem, keyValuePath)
         let file = try await blocking(threads) { () throws(BackupError) in
-            try OpenedBackup(opening: path, fileSystem: fileSystem)
+            // Of this thread alone, on Linux, and of those that it starts to check the records.
+            _ = setpriority(Int32(PRIO_PROCESS.rawValue), 0, 10)
+            return try OpenedBackup(opening: path, fileSystem: fileSystem)
         }
         change { progress in
             progress.id = file.end.id
@@ -253,8 +265,18 @@ package final class SnapshotRestorer: Sendable {
     ) async throws(RestoreError) {
         enter(.comparing, byteCount: file.header.figures.bodyBytes)
         try await checkLocks(file, state, on: threads)
-        let missing = try await compare(state, with: file, &attempt, on: threads)
-        let body = try await send(file, missing, &attempt, on: threads)
+        let missing = try await countMissing(of: state, &attempt, on: threads, progress: did)
+        guard missing.bodies == 0 || file.header.hasBodies else {
+            throw .absent(path: file.path, bodies: missing.bodies, bytes: missing.bytes)
+        }
+        enter(.sending, byteCount: missing.bytes + file.stateByteCount)
+        if missing.bodies > 0 { try await sendBodies(of: file, state, &attempt, on: threads) }
+        let body = try await sendState(of: file, &attempt, on: threads)
+        // What was sent counts only on members that say that they delete nothing.
+        let leftCount = missing.bodies > 0 ? try await countMissing(of: state, &attempt, on: threads).bodies : 0
+        guard leftCount == 0, try await missingBodies(of: [body.id], &attempt).isEmpty else {
+            throw .refused(EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
+        }
         if Task.isCancelled { throw .stopped }
         enter(.applying)
         attempt.prepared(
@@ -263,28 +285,34 @@ package final class SnapshotRestorer: Sendable {
 
     // MARK: Bodies
 
-    /// - Returns: how long the bodies are that no quorum has. - Throws: `.absent`, if those are not in the file.
-    private func compare(
-        _ state: ExportedState, with file: OpenedBackup, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
-    ) async throws(RestoreError) -> [BodyID: UInt64] {
-        var missing: [BodyID: UInt64] = [:]
+    /// Visits the bodies that the saved state names, in order, and says whether a quorum has each.
+    private func forEachBody(
+        of saved: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool,
+        _ visit: (StoredBody, _ isMissing: Bool) async throws(RestoreError) -> Void
+    ) async throws(RestoreError) {
+        let count = state.withLock { $0.pageBodyCount }
         var last: BodyID?
         while true {
-            let after = last
-            let page = try await blocking(threads) { () throws(BackupError) in try state.bodies(after: after) }
-            guard let end = page.last else { break }
-            let ids = Set(try await missingBodies(of: page.map(\.id), &attempt))
-            for body in page {
-                if ids.contains(body.id) { missing[body.id] = body.length }
-                did(Int(clamping: body.length))
+            let page = try await blocking(threads) { [last] () throws(BackupError) in
+                try saved.bodies(after: last, countMax: count)
             }
-            last = end.id
+            if page.isEmpty { return }
+            let missing = Set(try await missingBodies(of: page.map(\.id), &attempt))
             if Task.isCancelled { throw .stopped }
+            for body in page { try await visit(body, missing.contains(body.id)) }
+            last = page.last?.id
         }
-        guard missing.isEmpty || file.header.hasBodies else {
-            throw .absent(path: file.path, bodies: UInt64(missing.count), bytes: missing.values.reduce(0, +))
+    }
+
+    private func countMissing(
+        of state: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool, progress: (Int) -> Void = { _ in }
+    ) async throws(RestoreError) -> (bodies: UInt64, bytes: UInt64) {
+        var (bodies, bytes): (UInt64, UInt64) = (0, 0)
+        try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
+            if isMissing { (bodies, bytes) = (bodies + 1, bytes + body.length) }
+            progress(Int(clamping: body.length))
         }
-        return missing
+        return (bodies, bytes)
     }
 
     /// - Returns: those that no quorum has.
@@ -296,23 +324,6 @@ package final class SnapshotRestorer: Sendable {
                 EngineError(.unavailable, "the bodies are on too many different sets of members; wait for repairs"))
         }
         return missing
-    }
-
-    /// Sends the bodies that are missing, then the state. - Returns: the body that the state is.
-    private func send(
-        _ file: OpenedBackup, _ missing: [BodyID: UInt64], _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
-    ) async throws(RestoreError) -> StoredBody {
-        enter(.sending, byteCount: missing.values.reduce(0, +) + file.stateByteCount)
-        if !missing.isEmpty { try await sendBodies(of: file, missing, &attempt, on: threads) }
-        let body = try await sendState(of: file, &attempt, on: threads)
-        // What was sent counts where nothing is deleted any more.
-        for start in stride(from: 0, to: attempt.sent.count, by: BodyMessage.holdsCountMax) {
-            let ids = Array(attempt.sent[start..<min(start + BodyMessage.holdsCountMax, attempt.sent.count)])
-            guard try await missingBodies(of: ids, &attempt).isEmpty else {
-                throw .refused(EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
-            }
-        }
-        return body
     }
 
     /// Reads a file's sections on a thread.
@@ -330,22 +341,27 @@ package final class SnapshotRestorer: Sendable {
         }
     }
 
+    /// The file has its bodies in the same order as the state, so it is read once.
     private func sendBodies(
-        of file: OpenedBackup, _ missing: [BodyID: UInt64], _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
+        of file: OpenedBackup, _ state: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
     ) async throws(RestoreError) {
         let sections = Sections(of: file)
-        while let section = try await blocking(threads, { () throws(BackupError) in try sections.next() }) {
-            let read = { [self] () async throws(RestoreError) -> [UInt8]? in
-                try await blocking(threads) { () throws(BackupError) in try sections.read() }
-            }
-            guard case .body(let body) = section, missing[body.id] == body.length else {
-                while try await read() != nil {}
-                continue
-            }
-            attempt.sent.append(body.id)
-            _ = try await send(copyOf: body.id, read)
+        let read = { [self] () async throws(RestoreError) -> [UInt8]? in
+            if Task.isCancelled { throw .stopped }
+            return try await blocking(threads) { () throws(BackupError) in try sections.read() }
         }
-        guard attempt.sent.count == missing.count else {
+        var sent: [BodyID] = []
+        defer { attempt.sent = sent }
+        try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
+            guard isMissing else { return }
+            while let section = try await blocking(threads, { () throws(BackupError) in try sections.next() }) {
+                if section == .body(body) {
+                    if sent.count < Self.discardCountMax { sent.append(body.id) }
+                    _ = try await send(copyOf: body.id, read)
+                    return
+                }
+                while try await read() != nil {}
+            }
             throw .file(.damaged(path: file.path, reason: "it lacks bodies that its state refers to"))
         }
     }
@@ -364,7 +380,8 @@ package final class SnapshotRestorer: Sendable {
             offset += UInt64(count)
             return bytes
         }
-        attempt.sent.append(body.id)
+        // First, because it is the largest and a member takes only so many ids to discard.
+        attempt.sent.insert(body.id, at: 0)
         return body
     }
 

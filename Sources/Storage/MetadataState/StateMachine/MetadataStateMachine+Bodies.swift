@@ -80,43 +80,33 @@ extension MetadataStateMachine {
     }
 
     /// What another state has given up is given up in this one, too, unless this one names it. Within a batch, outside of operations.
-    package mutating func keepAbandonedBodies<Transaction: KeyValueTransaction>(
-        of other: some KeyValueReader, in transaction: Transaction
-    ) throws(MetadataStoreFailure) {
-        var writer = DigestingTransaction(transaction, digest: digest)
-        do throws(ApplyStop) {
-            for (key, record) in try Self.abandonedRecords(in: other) {
-                // What follows the prefix is the body's key.
-                let body = Array(key.dropFirst(KeySchema.abandonedPrefix.count))
-                if try writer.contains(body, in: KeySchema.bodies) { continue }
-                if try writer.contains(key, in: KeySchema.system) { continue }
-                writer.put(record, for: key, in: KeySchema.system, replacing: nil)
-            }
-        } catch {
-            switch error {
-            case .failed(let failure): throw failure
-            case .refused: preconditionFailure("reading is never refused")
-            }
-        }
-        digest = writer.digest
-    }
-
-    private static func abandonedRecords(
-        in reader: some KeyValueReader
-    ) throws(ApplyStop) -> [(key: [UInt8], record: [UInt8])] {
+    ///
+    /// - Parameter start: `KeySchema.abandonedPrefix`, or what the previous call returned.
+    /// - Returns: where to continue after `countMax` tombstones; nil at the end.
+    package mutating func keepAbandonedBodies(
+        of other: some KeyValueReader, from start: [UInt8], countMax: Int, in transaction: some KeyValueTransaction
+    ) throws(MetadataStoreFailure) -> [UInt8]? {
         let prefix = KeySchema.abandonedPrefix
-        var records: [(key: [UInt8], record: [UInt8])] = []
+        var writer = DigestingTransaction(transaction, digest: digest)
+        defer { digest = writer.digest }
         do throws(KeyValueStoreError) {
-            var cursor = try reader.makeCursor(in: KeySchema.system, from: prefix, to: nil, tier: .all)
+            var cursor = try other.makeCursor(in: KeySchema.system, from: start, to: nil, tier: .all)
             try cursor.seekToFirst()
-            while cursor.isValid {
-                let key = cursor.withKey { $0.copy(0..<$0.byteCount) }
-                guard key.starts(with: prefix) else { break }
-                records.append((key, cursor.withValue { $0.copy(0..<$0.byteCount) }))
+            for count in 0... {
+                guard cursor.isValid, case let key = cursor.copiedKey, key.starts(with: prefix) else { break }
+                if count == countMax { return key }
+                // What follows the prefix is the body's key.
+                let isNamed = try transaction.read(Array(key.dropFirst(prefix.count)), in: KeySchema.bodies, tier: .all) { _ in
+                }
+                let isKnown = try transaction.read(key, in: KeySchema.system, tier: .all) { _ in }
+                if !isNamed, !isKnown {
+                    let record = cursor.withValue { $0.copy(0..<$0.byteCount) }
+                    writer.put(record, for: key, in: KeySchema.system, replacing: nil)
+                }
                 try cursor.next()
             }
-        } catch { throw .failed(.store(error)) }
-        return records
+        } catch { throw .store(error) }
+        return nil
     }
 
     /// The body of a refused change will be named by nothing, on any replica (unless something else names it).

@@ -8,6 +8,7 @@ struct CountLedger {
         case attachments = "the leases do not match the objects that are attached to them"
         case references = "the counts of external bodies do not match the versions and parts"
         case queues = "the queues do not match the released bodies"
+        case nullVersions = "the null index does not match the versions"
     }
 
     private var sums: [Subject: UInt64] = [:]
@@ -19,6 +20,8 @@ struct CountLedger {
     mutating func stated(_ subject: Subject, _ key: [UInt8], count: UInt64 = 1) {
         sums[subject, default: 0] &-= Self.hash(key) &* count
     }
+
+    mutating func add(_ other: CountLedger) { sums.merge(other.sums, uniquingKeysWith: &+) }
 
     /// Odd, so that no wrong count cancels out on its own.
     private static func hash(_ key: [UInt8]) -> UInt64 { RecordHash.contribution(KeySchema.system, key, key).low | 1 }

@@ -1,4 +1,5 @@
 import BodyIdentity
+import KeyValueStore
 
 extension StateChecker {
     /// The versions of one key as they pass by, newest first, and the bucket's figures so far.
@@ -11,10 +12,20 @@ extension StateChecker {
         var newestIsNull = false
     }
 
-    /// Every version: its content is there; counters and null index agree with what is there.
-    mutating func checkVersions() throws(MetadataStoreFailure) {
+    private typealias InlineBytes = (byteCount: Int, hash: UInt64)
+
+    /// In `inline`, the bytes of parts follow those of all versions.
+    private static var inlinePartPrefix: [UInt8] { [UInt8](repeating: 0xFF, count: KeySchema.bucketIDByteCount) }
+
+    /// Every version in the range has its content and agrees with the null index. Inline bytes have the same keys as their versions, so
+    /// the two families are read side by side, and a small object needs no point read.
+    ///
+    /// - Precondition: no bound falls between two versions of one key.
+    mutating func checkVersions(from start: [UInt8], to end: [UInt8]?) throws(MetadataStoreFailure) {
         var walk = Walk()
-        try forEach(in: KeySchema.objects, VersionRecord.decode) { (checker, key, record) throws(MetadataStoreFailure) in
+        var inline = try makeCursor(in: KeySchema.inline, from: start, to: end ?? Self.inlinePartPrefix)
+        try forEach(in: KeySchema.objects, from: start, to: end, VersionRecord.decode) {
+            (checker, key, record) throws(MetadataStoreFailure) in
             checker.report.versionCount += 1
             guard let bucket = unsafe KeySchema.bucketID(in: key.span.bytes),
                 let objectKey = unsafe KeySchema.objectKey(in: key.span.bytes),
@@ -22,7 +33,7 @@ extension StateChecker {
             else { return checker.report.add("objects \(Self.hex(key)): its key is malformed") }
             if bucket != walk.bucket || objectKey != walk.objectKey {
                 try checker.finishKey(walk)
-                if bucket != walk.bucket { try checker.finishBucket(walk) }
+                if bucket != walk.bucket { checker.finishBucket(walk) }
                 walk = Walk(
                     bucket: bucket, counters: bucket == walk.bucket ? walk.counters : BucketCounters(), objectKey: objectKey)
             }
@@ -38,30 +49,59 @@ extension StateChecker {
                 if walk.nullPosition != nil { checker.report.add("objects \(Self.hex(key)): a second null version") }
                 walk.nullPosition = position
             }
-            try checker.checkContent(key, record)
+            let bytes = try checker.advance(&inline, past: key)
+            try checker.checkContent(key, record, inline: bytes)
         }
         try finishKey(walk)
-        try finishBucket(walk)
+        finishBucket(walk)
+        _ = try advance(&inline, past: nil)
     }
 
-    /// The null index names the null version exactly when that is not the newest.
+    /// Returns the inline bytes of a version, and reports those that it passes on the way. Without a version, it goes to the end.
+    private mutating func advance(
+        _ inline: inout Reader.Cursor, past version: [UInt8]?
+    ) throws(MetadataStoreFailure) -> InlineBytes? {
+        while inline.isValid {
+            let key = inline.copiedKey
+            if key == version {
+                let found: InlineBytes = inline.withValue { bytes in
+                    unsafe bytes.withUnsafeBytes { unsafe (byteCount: $0.count, hash: BodyHash.hash($0)) }
+                }
+                try step(&inline)
+                return found
+            }
+            if version?.lexicographicallyPrecedes(key) == true { break }
+            report.add("inline \(Self.hex(key)): the bytes belong to no record")
+            try step(&inline)
+        }
+        return nil
+    }
+
+    /// The null index names the null version exactly when that is not the newest. The ledger finds entries that should not exist.
     private mutating func finishKey(_ walk: Walk) throws(MetadataStoreFailure) {
-        guard let bucket = walk.bucket else { return }
+        guard let bucket = walk.bucket, !walk.newestIsNull, let expected = walk.nullPosition else { return }
         let indexKey = KeySchema.nullIndex(bucket, walk.objectKey)
+        ledger.found(.nullVersions, indexKey)
         let entry = try read(indexKey, in: KeySchema.system, NullIndexRecord.decode)
-        let expected = walk.newestIsNull ? nil : walk.nullPosition
         if entry?.position != expected { report.add("system \(Self.hex(indexKey)): the null index is wrong") }
     }
 
-    private mutating func finishBucket(_ walk: Walk) throws(MetadataStoreFailure) {
-        guard let bucket = walk.bucket else { return }
-        let countersKey = KeySchema.counters(bucket)
-        if try read(countersKey, in: KeySchema.system, BucketCounters.decode) != walk.counters {
-            report.add("system \(Self.hex(countersKey)): the counters do not match the versions")
+    private mutating func finishBucket(_ walk: Walk) {
+        if let bucket = walk.bucket { counted[bucket] = walk.counters }
+    }
+
+    mutating func checkCounters() throws(MetadataStoreFailure) {
+        for (bucket, counters) in counted.sorted(by: { $0.key < $1.key }) {
+            let key = KeySchema.counters(bucket)
+            if try read(key, in: KeySchema.system, BucketCounters.decode) != counters {
+                report.add("system \(Self.hex(key)): the counters do not match the versions")
+            }
         }
     }
 
-    private mutating func checkContent(_ key: [UInt8], _ record: VersionRecord) throws(MetadataStoreFailure) {
+    private mutating func checkContent(
+        _ key: [UInt8], _ record: VersionRecord, inline: InlineBytes?
+    ) throws(MetadataStoreFailure) {
         func problem(_ text: String) { report.add("objects \(Self.hex(key)): \(text)") }
         let flags = record.flags
         if flags.contains(.isDeleteMarker), flags.subtracting([.isDeleteMarker, .isNull]) != [] || record.size != 0 {
@@ -73,12 +113,9 @@ extension StateChecker {
         let hasContent = !flags.isDisjoint(with: [.hasInline, .hasSingleBody, .hasManifest])
         if !hasContent, record.size != 0 { problem("its content is missing") }
 
-        let inline = try read(key, in: KeySchema.inline) { bytes in
-            unsafe bytes.withUnsafeBytes { unsafe (byteCount: $0.count, hash: BodyHash.hash($0)) }
-        }
         if (inline != nil) != flags.contains(.hasInline) { problem("inline bytes and its flag disagree") }
         if (inline?.hash ?? 0) != record.bodyHash { problem("its inline bytes do not match its hash") }
-        let manifest = try read(key, in: KeySchema.manifests, ManifestRecord.decode)
+        let manifest = flags.contains(.hasManifest) ? try read(key, in: KeySchema.manifests, ManifestRecord.decode) : nil
         if (manifest != nil) != flags.contains(.hasManifest) { problem("manifest and its flag disagree") }
         if let manifest {
             try checkManifest(manifest, key, record, inlineByteCount: inline?.byteCount ?? 0)
@@ -130,7 +167,7 @@ extension StateChecker {
     mutating func checkManifests() throws(MetadataStoreFailure) {
         try forEach(in: KeySchema.manifests, to: KeySchema.firstChange, ManifestRecord.decode) {
             (checker, key, _) throws(MetadataStoreFailure) in
-            if try !checker.contains(key, in: KeySchema.objects) {
+            if try checker.read(key, in: KeySchema.objects, VersionRecord.decode)?.flags.contains(.hasManifest) != true {
                 checker.report.add("manifests \(Self.hex(key)): it belongs to no version")
             }
         }
@@ -155,14 +192,11 @@ extension StateChecker {
         }
     }
 
-    /// All inline bytes belong to a version or a part (whose checks compare the bytes).
-    mutating func checkInline() throws(MetadataStoreFailure) {
-        let partPrefix = [UInt8](repeating: 0xFF, count: KeySchema.bucketIDByteCount)
-        try forEach(in: KeySchema.inline, { _ in () }) { (checker, key, _) throws(MetadataStoreFailure) in
-            let isOwned =
-                key.starts(with: partPrefix)
-                ? try checker.contains(Array(key.dropFirst(partPrefix.count)), in: KeySchema.parts)
-                : try checker.contains(key, in: KeySchema.objects)
+    /// The inline bytes behind those of the versions belong to parts (whose check compares the bytes).
+    mutating func checkInlineParts() throws(MetadataStoreFailure) {
+        let prefix = Self.inlinePartPrefix
+        try forEach(in: KeySchema.inline, from: prefix, { _ in () }) { (checker, key, _) throws(MetadataStoreFailure) in
+            let isOwned = try checker.contains(Array(key.dropFirst(prefix.count)), in: KeySchema.parts)
             if !isOwned { checker.report.add("inline \(Self.hex(key)): the bytes belong to no record") }
         }
     }

@@ -48,6 +48,7 @@ extension StateChecker {
 
     private mutating func checkNullIndex(_ key: [UInt8]) throws(MetadataStoreFailure) {
         guard let entry = try read(key, in: KeySchema.system, NullIndexRecord.decode) else { return }
+        ledger.stated(.nullVersions, key)
         var versionKey = Array(key.dropFirst(KeySchema.nullIndexPrefix.count))
         versionKey.appendBigEndian(~entry.position.index)
         versionKey.appendBigEndian(~entry.position.offset)
