@@ -18,6 +18,7 @@ sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 from cluster_backup import Backup  # noqa: E402
 from cluster_bodies import Bodies  # noqa: E402
 from cluster_controls import Controls  # noqa: E402
+from cluster_deleted import Deleted  # noqa: E402
 from cluster_faults import Faults  # noqa: E402
 from cluster_operations import Operations  # noqa: E402
 from cluster_programs import Programs  # noqa: E402
@@ -302,7 +303,7 @@ class Bench:
             "lag": faults.lag, "late": faults.late, "large": bodies.throughput, "large-memory": bodies.memory,
             "large-beside": bodies.beside, "watching": operations.watching, "transfers": operations.transfers,
             "locks": programs.locks, "leases": programs.leases, "lease-end": programs.lease_end,
-            "expiry": controls.expiry, "encryption": controls.encryption,
+            "expiry": controls.expiry, "encryption": controls.encryption, "deleted": Deleted(self).listing,
             "backup": backup.beside, "timeline": lambda: timeline(self.directory),
         }
         # It measures nothing, and asks for privileges.

@@ -13,8 +13,11 @@ import time
 import urllib.error
 import urllib.request
 
-from figures import SERVER, processor_seconds, resident_bytes
-from proxy import Proxy
+from figures import ROOT, SERVER, processor_seconds, resident_bytes
+
+sys.path.append(str(ROOT / "Tests" / "EndToEndTests" / "support"))
+
+from proxy import Proxy  # noqa: E402
 
 # Hardly anything here speaks gRPC, and several servers run at once.
 os.environ["RUSTFS_GRPC_ADDRESS"] = "127.0.0.1:0"
@@ -58,15 +61,34 @@ class Processes:
     def is_ready(self, member):
         raise NotImplementedError
 
+    def environment(self, member):
+        return os.environ
+
     def begin(self, member):
         path = self.directory / f"{member}.log"
         with open(path, "ab") as log:
             self.processes[member] = subprocess.Popen(
-                self.command(member), stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                self.command(member), env=self.environment(member), stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
 
+    def log_tail(self, member):
+        return (self.directory / f"{member}.log").read_text(errors="replace")[-2000:]
+
+    def require_running(self):
+        """Fails with the log of any member that has ended by itself."""
+        for member, process in enumerate(self.processes):
+            if process is not None and process.poll() is not None:
+                raise RuntimeError(f"member {member} of {self.directory} exited with status {process.returncode}\n{self.log_tail(member)}")
+
     def wait_ready(self, member, seconds=120):
-        wait_until(lambda: self.is_ready(member), seconds, f"member {member} of {self.directory} is ready")
+        deadline = time.monotonic() + seconds
+        while not self.is_ready(member):
+            # It may be waiting for another member.
+            self.require_running()
+            if time.monotonic() > deadline:
+                logs = "".join(f"\n-- member {other}\n{self.log_tail(other)}" for other, process in enumerate(self.processes) if process)
+                raise RuntimeError(f"member {member} of {self.directory} is not ready after {seconds} s{logs}")
+            time.sleep(0.02)
 
     def start(self):
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -127,13 +149,13 @@ class Cluster(Processes):
 
     def __init__(self, directory, count=3, engine="replicated", raft=None, speaks_grpc=False, has_users=False, **replication):
         super().__init__(directory, count)
-        self.grpc_ports = free_ports(count) if speaks_grpc else None
         self.engine = engine
         self.has_users = has_users
         self.replication = replication
         self.raft = raft or {}
-        ports = free_ports(3 * count)
-        self.s3_ports, self.admin_ports, self.peer_ports = ports[:count], ports[count : 2 * count], ports[2 * count :]
+        ports = free_ports(5 * count)
+        self.s3_ports, self.admin_ports, self.peer_ports, self.grpc_ports, self.proxy_ports = (ports[kind::5] for kind in range(5))
+        self.speaks_grpc = speaks_grpc
         # Where nodes find one another.
         self.advertised_ports = self.peer_ports
 
@@ -154,7 +176,7 @@ class Cluster(Processes):
             lines += ["encryption:", f'  master_key_file: "{key}"']
         path.write_text("\n".join(lines) + "\n")
         command = [str(self.binary), "--config", str(path)]
-        if self.grpc_ports:
+        if self.speaks_grpc:
             command += ["--grpc-address", f"127.0.0.1:{self.grpc_ports[member]}"]
         return command
 
@@ -178,9 +200,6 @@ class Cluster(Processes):
             return None, b""
 
     def is_ready(self, member):
-        if self.processes[member].poll() is not None:
-            log = (self.directory / f"{member}.log").read_text(errors="replace")
-            raise RuntimeError(f"member {member} has ended:\n{log[-2000:]}")
         return self.admin(member, "/health/ready")[0] == 200
 
     def status(self, member):
@@ -206,7 +225,7 @@ class ProxiedCluster(Cluster):
 
     def __init__(self, directory, count=3, **options):
         super().__init__(directory, count, **options)
-        self.advertised_ports = free_ports(count)
+        self.advertised_ports = self.proxy_ports
         self.proxy = None
 
     def replication_lines(self, member):

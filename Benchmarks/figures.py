@@ -8,7 +8,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 BINARIES = ROOT / ".build" / "release"
 # script/bolt writes the server that is measured.
-SERVER = ROOT / ".build" / "bolt" / "rustfs-metadata"
+SERVER = pathlib.Path(os.environ.get("RUSTFS_BINARY") or ROOT / ".build" / "bolt" / "rustfs-metadata").absolute()
 TICKS = os.sysconf("SC_CLK_TCK")
 MIB = 1 << 20
 CONNECTIONS = 64
