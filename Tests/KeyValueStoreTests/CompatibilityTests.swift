@@ -57,6 +57,7 @@ struct CompatibilityTests {
     func rocksDBModel(_ seed: UInt64, usesWriteAheadLog: Bool) throws {
         var harness = try RocksDBHarness()
         harness.options.usesWriteAheadLog = usesWriteAheadLog
+        if seed % 2 == 1 { harness.options.partitioningCacheMultiple = 0 }
         var test = ModelTest(seed: seed)
         try test.run(rounds: 60, on: harness)
     }

@@ -66,6 +66,21 @@ struct ReclaimPolicyTests {
         #expect((step?.blobFileCount ?? 0) == expected)
     }
 
+    @Test(
+        "A run is cleared if it is long or a reader meets it, and the disk has room",
+        arguments: [
+            (1000, false, 1000, false), (1000, true, 1000, true), (10_000, false, 1000, true), (10_000, true, 50, false),
+        ])
+    func runs(entryCount: Int, isRead: Bool, freeMebibytes: Int, expected: Bool) throws {
+        var family = records(deleting: entryCount / 2)
+        let tables = try #require(ReclaimPolicy.tablesOfRun(in: family, level: 0).first)
+        let next = policy(.busy, freeMebibytes: freeMebibytes).step(
+            clearing: tables, in: family, entryCount: entryCount, isRead: isRead)
+        #expect((next != nil) == expected)
+        family.tables[0].overlapsRun = false
+        #expect((0...6).flatMap { ReclaimPolicy.tablesOfRun(in: family, level: $0) }.isEmpty)
+    }
+
     @Test("A flush needs deletions that are worth it, and room")
     func flushes() {
         var family = records(deleting: 0)

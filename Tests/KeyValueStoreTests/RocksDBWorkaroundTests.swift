@@ -86,15 +86,18 @@ struct RocksDBWorkaroundTests {
         #expect(try count(.all) == 36)
     }
 
-    @Test("A filter that takes a fifth of the cache stays in it")
+    @Test("With a filter and an index that exceed the cache, a lookup reads little, and a read from memory reads nothing")
     func largeFilter() throws {
-        let family = ColumnFamily(index: 0, name: "records")
+        let family = ColumnFamily(index: 0, name: "records", hintPrefixByteCount: 1)
         var options = RocksDBOptions()
-        (options.blockCacheBytes, options.bloomBitsPerKey) = (4 << 20, 100)
-        let store = try RocksDBStore(path: path, families: [family], options: options)
+        (options.blockCacheBytes, options.bloomBitsPerKey, options.blockBytes) = (128 << 10, 100, 32)
+        var store = try RocksDBStore(path: path, families: [family], options: options)
         defer { store.close() }
         // Four tables that overlap are merged into one below level 0, whose filter is not pinned.
         for table in 0..<4 {
+            // The store notices that it has become large.
+            store.close()
+            store = try RocksDBStore(path: path, families: [family], options: options)
             let transaction = store.makeTransaction()
             for number in 0..<16_000 { transaction.put([1], for: key(5 * number + table), in: family) }
             try store.commit(transaction, durability: .buffered)
@@ -106,8 +109,37 @@ struct RocksDBWorkaroundTests {
         for _ in 0..<6000 where try tableCount() > 1 { Thread.sleep(forTimeInterval: 0.01) }
         try #require(try tableCount() == 1)
         let snapshot = store.makeSnapshot()
-        #expect(try !snapshot.read(key(4), in: family, tier: .all) { _ in })
-        #expect(try !snapshot.read(key(50_004), in: family, tier: .memory) { _ in })
+        func readByteCount() throws -> Int {
+            let counters = try String(contentsOfFile: "/proc/thread-self/io", encoding: .utf8)
+            return try #require(Int(counters.split(whereSeparator: \.isWhitespace)[1]))
+        }
+        let (numbers, start) = (stride(from: 0, to: 50_000, by: 1001), try readByteCount())
+        for number in numbers where number % 5 < 4 {
+            let read = #expect(throws: KeyValueStoreError.self) {
+                try snapshot.read(key(number), in: family, tier: .memory) { _ in }
+            }
+            let cursor = try snapshot.makeCursor(in: family, from: nil, to: nil, tier: .memory)
+            let seek = #expect(throws: KeyValueStoreError.self) { try cursor.seek(to: key(number)) }
+            #expect(read?.code == .incomplete && seek?.code == .incomplete)
+        }
+        // Reading the counters counts too.
+        #expect(try readByteCount() - start < 1000)
+        for number in numbers {
+            for tier in [ReadTier.all, .memory] {
+                #expect(try snapshot.read(key(number), in: family, tier: tier) { _ in } == (number % 5 < 4))
+            }
+        }
+        #expect(try readByteCount() - start < 50 * 20_000)
+        // A scan that reaches an uncached block or partition must not take it for the end.
+        for number in 60_000..<62_000 where number % 5 < 4 {
+            _ = try snapshot.read(key(number), in: family, tier: .all) { _ in }
+            let cursor = try snapshot.makeCursor(in: family, from: nil, to: key(70_000), tier: .memory)
+            let error = #expect(throws: KeyValueStoreError.self) {
+                try cursor.seek(to: key(number))
+                while cursor.isValid { try cursor.next() }
+            }
+            #expect(error?.code == .incomplete)
+        }
     }
 
     @Test("A live store and three checkpoints keep less than a quarter of the descriptors", arguments: [1024, 4096, 65536])
@@ -117,6 +149,6 @@ struct RocksDBWorkaroundTests {
         let checkpoint = options.openFileCount(descriptorCountMax: limit, isReadOnly: true)
         // Logs, the manifest, the lock and the files of a compaction are not counted by RocksDB.
         #expect(live + 3 * checkpoint + 64 <= limit / 4)
-        #expect(live == min(512, limit / 8))
+        #expect(live == limit / 8)
     }
 }

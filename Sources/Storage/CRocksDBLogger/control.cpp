@@ -2,10 +2,16 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/sst_file_manager.h>
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
+#include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -20,6 +26,9 @@ struct rocksdb_column_family_handle_t {
 };
 struct rocksdb_options_t {
     rocksdb::Options rep;
+};
+struct rocksdb_writebatch_t {
+    rocksdb::WriteBatch rep;
 };
 
 namespace {
@@ -55,11 +64,63 @@ class FinalWriteErrors final : public rocksdb::EventListener {
     void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *resumes) override { *resumes = false; }
 };
 
+// RocksDB 7.8 cannot change the layout of new tables while a database is open, so this chooses between two factories.
+class SwitchingTables final : public rocksdb::TableFactory {
+  public:
+    std::atomic<bool> partitions{false};
+
+    explicit SwitchingTables(std::shared_ptr<rocksdb::TableFactory> factory) : whole(std::move(factory)) {
+        auto options = *whole->GetOptions<rocksdb::BlockBasedTableOptions>();
+        options.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+        options.partition_filters = true;
+        partitioned.reset(rocksdb::NewBlockBasedTableFactory(options));
+    }
+
+    // The name goes into the options file, where RocksDB's tools must recognize it.
+    const char *Name() const override { return whole->Name(); }
+    const rocksdb::Customizable *Inner() const override { return whole.get(); }
+    bool IsDeleteRangeSupported() const override { return true; }
+
+    Status NewTableReader(
+        const rocksdb::ReadOptions &reading, const rocksdb::TableReaderOptions &options,
+        std::unique_ptr<rocksdb::RandomAccessFileReader> &&file, uint64_t size, std::unique_ptr<rocksdb::TableReader> *reader,
+        bool prefetches) const override {
+        return whole->NewTableReader(reading, options, std::move(file), size, reader, prefetches);
+    }
+
+    rocksdb::TableBuilder *NewTableBuilder(const rocksdb::TableBuilderOptions &options, rocksdb::WritableFileWriter *file) const override {
+        return (partitions ? partitioned : whole)->NewTableBuilder(options, file);
+    }
+
+  private:
+    std::shared_ptr<rocksdb::TableFactory> whole, partitioned;
+};
+
+// Copies the key at which an iterator found a record or gave up. Copies nothing at either end of the family.
+Status copyPosition(rocksdb::Iterator &iterator, const char **key, size_t *count) {
+    if (!iterator.Valid() && !iterator.status().IsIncomplete()) return iterator.status();
+    std::string found;
+    const Status status = iterator.GetProperty("rocksdb.iterator.internal-key", &found);
+    *key = static_cast<char *>(std::memcpy(std::malloc(found.size() + 1), found.data(), found.size()));
+    *count = found.size();
+    return status;
+}
+
 }  // namespace
+
+rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count) { return new rocksdb_writebatch_t{rocksdb::WriteBatch(byte_count)}; }
 
 void crocksdb_make_write_errors_final(rocksdb_options_t *options) {
     options->rep.listeners.push_back(std::make_shared<FinalWriteErrors>());
     options->rep.max_bgerror_resume_count = 0;
+}
+
+void crocksdb_allow_partitions(rocksdb_options_t *options) {
+    options->rep.table_factory = std::make_shared<SwitchingTables>(options->rep.table_factory);
+}
+
+void crocksdb_partition_new_tables(rocksdb_options_t *options, bool is_on) {
+    static_cast<SwitchingTables &>(*options->rep.table_factory).partitions = is_on;
 }
 
 void crocksdb_flush(
@@ -105,7 +166,46 @@ bool crocksdb_compact_tables(
     return status.ok();
 }
 
-crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family) {
+bool crocksdb_table_fails_with(const char *path, const char *text) {
+    return rocksdb::SstFileReader(rocksdb::Options()).Open(path).ToString().find(text) != std::string::npos;
+}
+
+void crocksdb_begin_counting_skips() {
+    rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+    const auto counters = rocksdb::get_perf_context();
+    counters->internal_delete_skipped_count = counters->internal_key_skipped_count = 0;
+}
+
+size_t crocksdb_end_counting_skips() {
+    rocksdb::SetPerfLevel(rocksdb::kDisable);
+    const auto counters = rocksdb::get_perf_context();
+    return counters->internal_delete_skipped_count + counters->internal_key_skipped_count;
+}
+
+size_t crocksdb_measure_gap(
+    rocksdb_t *database, rocksdb_column_family_handle_t *family, const char *key, size_t key_count, size_t count_max,
+    crocksdb_gap *gap, char **error) {
+    rocksdb::ReadOptions options;
+    options.fill_cache = false;
+    options.ignore_range_deletions = true;
+    options.max_skippable_internal_keys = count_max;
+    const std::unique_ptr<rocksdb::Iterator> iterator(database->rep->NewIterator(options, family->rep));
+    const rocksdb::Slice start(key, key_count);
+    crocksdb_begin_counting_skips();
+    iterator->SeekForPrev(start);
+    if (iterator->Valid() && iterator->key() == start) iterator->Prev();
+    Status status = copyPosition(*iterator, &gap->after, &gap->after_count);
+    // Going backwards, RocksDB includes the deletions in its count of skipped keys.
+    rocksdb::get_perf_context()->internal_delete_skipped_count = 0;
+    if (status.ok()) {
+        iterator->Seek(start);
+        status = copyPosition(*iterator, &gap->before, &gap->before_count);
+    }
+    report(status, error);
+    return crocksdb_end_counting_skips();
+}
+
+crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family, crocksdb_gap gap) {
     rocksdb::ColumnFamilyMetaData found;
     database->rep->GetColumnFamilyMetaData(family->rep, &found);
     std::vector<std::string> keys;
@@ -119,9 +219,11 @@ crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_
         new crocksdb_table[keys.size() / 2], 0, new crocksdb_blob_file[found.blob_files.size()], 0, int(found.levels.size())};
     for (const auto &level : found.levels) {
         for (const auto &table : level.files) {
+            const bool overlaps = (!gap.after || rocksdb::Slice(gap.after, gap.after_count).compare(table.largestkey) < 0) &&
+                                  (!gap.before || rocksdb::Slice(gap.before, gap.before_count).compare(table.smallestkey) > 0);
             files.tables[files.table_count++] = {
                 table.file_number, table.size, table.num_entries, table.num_deletions, table.largest_seqno,
-                table.oldest_blob_file_number, place(table.smallestkey), place(table.largestkey), level.level};
+                table.oldest_blob_file_number, place(table.smallestkey), place(table.largestkey), level.level, overlaps};
         }
     }
     for (const auto &file : found.blob_files) {

@@ -12,14 +12,16 @@ package struct FamilyFiles: Sendable {
         /// Every reader sees its deletions, so that a compaction may drop what they delete.
         package var isSettled: Bool
         package var oldestBlobFile: UInt64?
+        /// Whether it overlaps the `DeletedRun` that the files were listed for.
+        package var overlapsRun: Bool
 
         package init(
             number: UInt64, level: Int, byteCount: Int, keys: ClosedRange<Int>, entryCount: Int, deletionCount: Int = 0,
-            isSettled: Bool = true, oldestBlobFile: UInt64? = nil
+            isSettled: Bool = true, oldestBlobFile: UInt64? = nil, overlapsRun: Bool = true
         ) {
             (self.number, self.level, self.byteCount, self.keys) = (number, level, byteCount, keys)
             (self.entryCount, self.deletionCount) = (entryCount, deletionCount)
-            (self.isSettled, self.oldestBlobFile) = (isSettled, oldestBlobFile)
+            (self.isSettled, self.oldestBlobFile, self.overlapsRun) = (isSettled, oldestBlobFile, overlapsRun)
         }
     }
 

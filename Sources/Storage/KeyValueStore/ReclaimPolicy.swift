@@ -2,7 +2,8 @@
 ///
 /// A deletion is a small record, which frees nothing until a compaction brings it together with the record that it deletes. RocksDB
 /// compacts only as writes fill its levels. Here, every compaction must be expected to free a share of what it rewrites, so that
-/// the extra work is bounded by what clients delete.
+/// the extra work is bounded by what clients delete. Long runs of deleted entries also slow listings down, however little space
+/// they take, so they have rules of their own.
 package struct ReclaimPolicy: Sendable {
     package enum Situation: Sendable {
         /// Clients are writing, so RocksDB's own compactions will do most of the work.
@@ -57,9 +58,13 @@ package struct ReclaimPolicy: Sendable {
     /// Whether the deletions in the memtables are worth a flush, which also frees the write-ahead log.
     package func wantsFlush(_ families: [FamilyFiles]) -> Bool {
         let gain = families.sum { self.gain(of: $0.memtable.deletionCount, in: $0) }
+        return gain >= Self.gainByteCountMin && mayFlush(families)
+    }
+
+    private func mayFlush(_ families: [FamilyFiles]) -> Bool {
         // A flush that fails stops the store.
         let fits = families.sum(\.memtable.byteCount) + Self.gainByteCountMin <= roomByteCount
-        return gain >= Self.gainByteCountMin && fits
+        return fits
             && families.allSatisfy { family in family.tables.count(where: { $0.level == 0 }) < Self.levelZeroCountMax }
     }
 
@@ -102,6 +107,38 @@ package struct ReclaimPolicy: Sendable {
             if merge.inputByteCount / situation.costMax <= gain, merge.outputByteCount <= roomByteCount { return merge.step }
         }
         return nil
+    }
+
+    // MARK: Runs
+
+    /// How many bytes may be rewritten for each look, on average, to clear runs.
+    var clearingByteCountPerLook: Int { situation == .quiet ? 32 << 20 : 8 << 20 }
+
+    /// The cost of a flush that helps to clear a run in this family, in bytes, or nil if there should be none. Every fourth flush
+    /// makes RocksDB merge level 0 into the next level.
+    func costOfFlush(clearing family: Int, of families: [FamilyFiles], isRead: Bool) -> Int? {
+        // Even a load of only PUTs deletes a few records. It fills the memtables by itself, and should not pay for more flushes.
+        let areDeletionsRare = families[family].memtable.deletionCount < families.sum(\.memtable.entryCount) / 16
+        if situation == .busy, !isRead, areDeletionsRare { return nil }
+        guard families[family].memtable.deletionCount >= DeletedRun.entryCountMin / 4, mayFlush(families) else { return nil }
+        return min(32 << 20, families.sum { $0.tables.sum(\.byteCount) } / 4)
+    }
+
+    /// The tables of a level that may hold a run's deletions, grouped by compaction.
+    package static func tablesOfRun(in family: FamilyFiles, level: Int) -> [[FamilyFiles.Table]] {
+        let settled = family.tables.filter { $0.level == level && $0.isSettled }
+        let holding = settled.filter { $0.overlapsRun && ($0.deletionCount > 0 || $0.entryCount == 0) }
+        return level == 0 && !holding.isEmpty ? [settled] : holding.map { [$0] }
+    }
+
+    /// Takes the deletions in these tables one level down. A run that no reader has met must be long in proportion to the work.
+    package func step(
+        clearing tables: [FamilyFiles.Table], in family: FamilyFiles, entryCount: Int, isRead: Bool
+    ) -> (step: Step, byteCount: Int)? {
+        let byteCountPerEntryMax = 16 << 10
+        let merge = Merge(tables, in: family)
+        let isWorthwhile = isRead || merge.inputByteCount <= entryCount * byteCountPerEntryMax
+        return isWorthwhile && merge.inputByteCount <= roomByteCount ? (merge.step, merge.inputByteCount) : nil
     }
 
     // MARK: Blobs

@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBLogger
 
 /// A position in one column family, over the state that its snapshot (or, for a transaction, its making) fixed.
 /// One thread at a time. It is a class because RocksDB's iterator must be released once.
@@ -12,17 +13,22 @@ import CRocksDB
     private let readOptions: OpaquePointer
     private let bounds: UnsafeMutableBufferPointer<CChar>
     private var position = CursorPosition.unpositioned
+    /// Set if this cursor reports the long runs that it skips. `end` is the key to report if no record follows a run.
+    private let sampling: (hints: DeletedRunHints, end: [UInt8])?
+    private let isSampled: Bool
 
     /// Takes over `readOptions`.
     init(
         _ database: RocksDBDatabase, family: OpaquePointer, readOptions: OpaquePointer, from lowerBound: [UInt8]?,
-        to upperBound: [UInt8]?
+        to upperBound: [UInt8]?, hints: DeletedRunHints?
     ) {
         self.database = database
         unsafe self.readOptions = readOptions
         let lower = lowerBound ?? []
         // Bounds that cross name no key; RocksDB is given the empty range at the lower one.
         let upper = upperBound.map { compareBytes($0, lower) < 0 ? lower : $0 }
+        sampling = hints.flatMap { $0.samplesCursor() ? ($0, upper ?? [0xFF, 0xFF]) : nil }
+        isSampled = sampling != nil
         let bytes = lower + (upper ?? [])
         unsafe bounds = .allocate(capacity: bytes.count + 1)
         unsafe bounds.initialize(repeating: 0)
@@ -44,21 +50,21 @@ import CRocksDB
 
     @usableFromInline
     package func seek(to key: [UInt8]) throws(KeyValueStoreError) {
-        try checkOpen()
+        try beginMove()
         unsafe key.withCBytes { unsafe rocksdb_iter_seek(iterator, $0, $1) }
         try land(otherwise: .afterLast)
     }
 
     @usableFromInline
     package func seekToFirst() throws(KeyValueStoreError) {
-        try checkOpen()
+        try beginMove()
         unsafe rocksdb_iter_seek_to_first(iterator)
         try land(otherwise: .afterLast)
     }
 
     @usableFromInline
     package func seekToLast() throws(KeyValueStoreError) {
-        try checkOpen()
+        try beginMove()
         unsafe rocksdb_iter_seek_to_last(iterator)
         try land(otherwise: .beforeFirst)
     }
@@ -69,7 +75,7 @@ import CRocksDB
         case .unpositioned, .afterLast: try checkOpen()
         case .beforeFirst: try seekToFirst()
         case .onRecord:
-            try checkOpen()
+            try beginMove()
             unsafe rocksdb_iter_next(iterator)
             try land(otherwise: .afterLast)
         }
@@ -81,7 +87,7 @@ import CRocksDB
         case .unpositioned, .beforeFirst: try checkOpen()
         case .afterLast: try seekToLast()
         case .onRecord:
-            try checkOpen()
+            try beginMove()
             unsafe rocksdb_iter_prev(iterator)
             try land(otherwise: .beforeFirst)
         }
@@ -122,6 +128,19 @@ import CRocksDB
         return unsafe UnsafeRawBufferPointer(start: start, count: count)
     }
 
+    @inline(__always)
+    private func beginMove() throws(KeyValueStoreError) {
+        try checkOpen()
+        if isSampled { crocksdb_begin_counting_skips() }
+    }
+
+    @inline(never)
+    private func reportSkips() {
+        guard crocksdb_end_counting_skips() >= DeletedRun.entryCountMin, position != .unpositioned, let sampling else { return }
+        let place = unsafe isValid ? Array(key) : sampling.end
+        sampling.hints.add(place, from: .cursor)
+    }
+
     private func checkOpen() throws(KeyValueStoreError) {
         guard database.isClosed else { return }
         position = .unpositioned
@@ -130,6 +149,7 @@ import CRocksDB
 
     /// An iterator that is not valid has reached the end *or* failed: only its status tells them apart.
     private func land(otherwise end: CursorPosition) throws(KeyValueStoreError) {
+        defer { if isSampled { reportSkips() } }
         if unsafe rocksdb_iter_valid(iterator) != 0 {
             position = .onRecord
             return

@@ -6,11 +6,38 @@ import Synchronization
 extension RocksDBDatabase {
     var newestSequence: UInt64 { unsafe rocksdb_get_latest_sequence_number(handle) }
 
-    func files(ofFamily index: Int) -> FamilyFiles {
+    /// Measures the run that contains `key` or ends at it. A very long run is found in parts, so that closing never waits long.
+    func deletedRun(at key: [UInt8], inFamily index: Int) throws(KeyValueStoreError) -> DeletedRun {
+        if isClosed { throw .storeIsClosed }
+        let entryCountMax = 1_000_000
+        var gap = unsafe crocksdb_gap()
+        var message: UnsafeMutablePointer<CChar>?
+        let count = unsafe key.withCBytes {
+            unsafe crocksdb_measure_gap(handle, families[index], $0, $1, entryCountMax, &gap, &message)
+        }
+        func take(_ start: UnsafePointer<CChar>?, _ count: Int) -> [UInt8]? {
+            guard let start = unsafe start else { return nil }
+            defer { unsafe rocksdb_free(UnsafeMutableRawPointer(mutating: start)) }
+            return unsafe Array(UnsafeRawBufferPointer(start: start, count: count))
+        }
+        let run = unsafe DeletedRun(
+            after: take(gap.after, gap.after_count), before: take(gap.before, gap.before_count), entryCount: count)
+        if let message = unsafe message { throw unsafe takeReadError(message) }
+        return run
+    }
+
+    func files(ofFamily index: Int, around run: DeletedRun = DeletedRun()) -> FamilyFiles {
         let family = unsafe families[index]
         func count(_ name: String) -> Int { Int(clamping: unsafe property(name, of: family)) }
         let settled = count("rocksdb.num-snapshots") == 0 ? Int.max : count("rocksdb.oldest-snapshot-sequence")
-        let found = unsafe crocksdb_files_create(handle, family)
+        let found = unsafe Array(run.after ?? []).withCBytes { after, afterCount in
+            unsafe Array(run.before ?? []).withCBytes { before, beforeCount in
+                let gap = unsafe crocksdb_gap(
+                    after: run.after == nil ? nil : after, after_count: afterCount, before: run.before == nil ? nil : before,
+                    before_count: beforeCount)
+                return unsafe crocksdb_files_create(handle, family, gap)
+            }
+        }
         defer { unsafe crocksdb_files_destroy(found) }
         let tables: [crocksdb_table] = unsafe Array(UnsafeBufferPointer(start: found.tables, count: found.table_count))
         let blobFiles: [crocksdb_blob_file] = unsafe Array(
@@ -22,7 +49,7 @@ extension RocksDBDatabase {
                 number: table.number, level: Int(table.level), byteCount: Int(table.byte_count),
                 keys: table.first_key...table.last_key, entryCount: Int(table.entry_count),
                 deletionCount: Int(table.deletion_count), isSettled: table.newest_sequence <= settled,
-                oldestBlobFile: table.oldest_blob_file == 0 ? nil : table.oldest_blob_file)
+                oldestBlobFile: table.oldest_blob_file == 0 ? nil : table.oldest_blob_file, overlapsRun: table.overlaps_gap)
         }
         files.blobFiles = blobFiles.map { file in
             FamilyFiles.BlobFile(

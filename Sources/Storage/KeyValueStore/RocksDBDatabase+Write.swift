@@ -6,7 +6,7 @@ extension RocksDBDatabase {
     /// Commits the writes atomically. The caller excludes other writers.
     /// - Throws: `.incomplete` if writes are stalled and `mayWait` is false. Nothing is written then.
     func write(_ overlay: TransactionOverlay, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
-        let batch = unsafe rocksdb_writebatch_create()
+        let batch = unsafe crocksdb_writebatch_create(overlay.batchByteCount)
         defer { unsafe rocksdb_writebatch_destroy(batch) }
         for range in overlay.deletedRanges {
             let family = unsafe families[range.family.index]
@@ -16,6 +16,7 @@ extension RocksDBDatabase {
                 }
             }
         }
+        var samples: [(family: Int, key: [UInt8])] = []
         unsafe overlay.forEach { index, key, value in
             let family = unsafe families[index]
             unsafe key.withCBytes { keyStart, keyCount in
@@ -23,10 +24,12 @@ extension RocksDBDatabase {
                     unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
                 } else {
                     unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)
+                    if runHints[index]?.samplesDeletion() == true { samples.append((index, unsafe Array(key))) }
                 }
             }
         }
         try unsafe write(batch, synced: synced, mayWait: mayWait)
+        for sample in samples { runHints[sample.family]?.add(sample.key, from: .deletion) }
         if synced && !usesWriteAheadLog { try flush() }
     }
 

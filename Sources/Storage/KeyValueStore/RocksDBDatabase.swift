@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBLogger
 import Synchronization
 
 /// An open RocksDB and what belongs to it; closed when the last reference goes.
@@ -6,7 +7,7 @@ import Synchronization
 /// Store, snapshots and cursors each hold a reference, so none can outlive the database that it points into.
 ///
 /// `@unchecked Sendable`: RocksDB's database, column family and cache objects may be used by any thread at once, the
-/// option objects are not changed after `init`, `isClosed` is atomic and `writer` is a lock.
+/// option objects change only atomically after `init`, `isClosed` is atomic and `writer` is a lock.
 ///
 /// `@safe`: what the pointers point to lives as long as this object, which each user of them holds; their uses are marked.
 @safe final class RocksDBDatabase: @unchecked Sendable {
@@ -21,6 +22,8 @@ import Synchronization
     let defaultFamily: OpaquePointer
     /// By `ColumnFamily.index`.
     let families: [OpaquePointer]
+    /// By `ColumnFamily.index`. Nil for families that hold large values or delete ranges, because listings do not scan them.
+    let runHints: [DeletedRunHints?]
     let usesWriteAheadLog: Bool
     let access: RocksDBAccess
     /// Held during a write.
@@ -54,12 +57,20 @@ import Synchronization
         unsafe self.handle = handle
         unsafe self.defaultFamily = opened[0]
         unsafe self.families = Array(opened.dropFirst())
+        runHints = families.map { $0.holdsLargeValues || $0.deletesRanges ? nil : DeletedRunHints() }
         self.usesWriteAheadLog = options.usesWriteAheadLog
         self.access = access
         self.onClosed = onClosed
         onCorruption = options.onCorruption
         self.native = native
         if isNew, access == .all { try RocksDBDirectory.syncParent(of: path) }
+    }
+
+    /// Applies `partitioningCacheMultiple` to the store's present size.
+    func chooseTableLayout(_ options: RocksDBOptions) {
+        let byteCount = unsafe families.reduce(0) { unsafe $0 + Int(property("rocksdb.live-sst-files-size", of: $1)) }
+        let isLarge = byteCount / max(1, options.blockCacheBytes) >= options.partitioningCacheMultiple
+        unsafe crocksdb_partition_new_tables(native.database, isLarge)
     }
 
     /// Frees the message.
@@ -95,7 +106,7 @@ import Synchronization
         return unsafe families[family.index]
     }
 
-    /// The setting is a thread's own, and nothing reads the counters: each comparison of keys would count itself.
+    /// The setting is a thread's own. With the counters on, each comparison of keys would count itself.
     static func disablePerformanceCounters() { rocksdb_set_perf_level(CInt(rocksdb_disable)) }
 
     private static func check(_ families: [ColumnFamily], path: String) throws(KeyValueStoreError) {

@@ -1,9 +1,19 @@
 import CRocksDB
+import CRocksDBLogger
 
 extension KeyValueStoreError {
     /// Classifies a message of RocksDB: the C interface hands out its status as text only, "Code: [subcode: ]what: where".
     init(rocksDB message: String, path: String) {
         let code = Self.code(ofRocksDB: message)
+        // RocksDB blames the manifest for this kind of damage to a table.
+        let unsorted = "properties unsorted"
+        if message.contains(unsorted) {
+            let tables = RocksDBDirectory.entries(of: path).filter { $0.hasSuffix(".sst") }.map { "\(path)/\($0)" }
+            if let table = tables.first(where: { unsafe crocksdb_table_fails_with($0, unsorted) }) {
+                self.init(code, "\(table) is damaged: its properties are out of order")
+                return
+            }
+        }
         if message.contains(path) { self.init(code, message); return }
         // Every message must lead the operator to the damage, and RocksDB names neither a damaged log nor a blob file.
         let place = code == .corruption ? RocksDBDirectory.placeOfDamage(in: path, message: message) : nil
@@ -13,6 +23,8 @@ extension KeyValueStoreError {
     private static func code(ofRocksDB message: String) -> Code {
         if message.hasPrefix("Corruption") { return .corruption }
         if message.hasPrefix("Result incomplete") { return .incomplete }
+        // Only reads from memory have a deadline.
+        if message.hasPrefix("Operation timed out: Deadline exceeded") { return .incomplete }
         if message.hasPrefix("Shutdown in progress") { return .closed }
         if message.contains("No space left on device") || message.contains("Disk quota exceeded") { return .noSpace }
         if message.hasPrefix("IO error") {

@@ -37,8 +37,8 @@ import Glibc
         if let memory = unsafe memory { unsafe rocksdb_env_destroy(memory) }
     }
 
-    /// A block must fit into one shard of the cache, and a table's filter can have several megabytes. With RocksDB's default of 64
-    /// shards, every lookup would read such a filter from the file again.
+    /// A block must fit into one shard of the cache, and an unpartitioned filter can have several megabytes.
+    /// With RocksDB's default of 64 shards, every lookup would read such a filter from the file again.
     private static func makeCache(byteCount: Int) -> OpaquePointer {
         let shardByteCountMin = 32 << 20
         let settings = unsafe rocksdb_lru_cache_options_create()
@@ -94,6 +94,7 @@ import Glibc
         unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks(tables, 1)
         unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(tables, 1)
         unsafe rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(tables, 1)
+        unsafe rocksdb_block_based_options_set_pin_top_level_index_and_filter(tables, 1)
         // Fixed, because the check of table files before opening knows the footer of this version.
         unsafe rocksdb_block_based_options_set_format_version(tables, 5)
         unsafe rocksdb_block_based_options_set_data_block_index_type(
@@ -102,6 +103,7 @@ import Glibc
         unsafe rocksdb_block_based_options_set_filter_policy(
             tables, rocksdb_filterpolicy_create_bloom_full(options.bloomBitsPerKey))
         unsafe rocksdb_options_set_block_based_table_factory(native, tables)
+        unsafe crocksdb_allow_partitions(native)
     }
 
     /// The C interface has no function for this option, but reads all options from text.
@@ -117,6 +119,8 @@ import Glibc
     }
 
     private static func configureBlobs(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {
+        // A large value is looked up only when another record refers to it, so a filter for the last level would reject nothing.
+        unsafe rocksdb_options_set_optimize_filters_for_hits(native, 1)
         unsafe rocksdb_options_set_enable_blob_files(native, 1)
         unsafe rocksdb_options_set_min_blob_size(native, options.blobBytesMin)
         unsafe rocksdb_options_set_blob_file_size(native, 64 << 20)

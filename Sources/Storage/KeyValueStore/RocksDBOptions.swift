@@ -11,6 +11,9 @@ package struct RocksDBOptions: Sendable {
     /// Records are compressed, read and kept in the cache by blocks of about this size, in bytes. Larger ones cost a point read little
     /// (within a block a hash index leads to the key), and a listing fewer steps from one to the next.
     package var blockBytes = 16 << 10
+    /// Once the tables are this many times as large as the cache, new ones get partitioned filters and indexes. A cache miss then
+    /// reads 4 KiB instead of megabytes, but every lookup takes an extra step.
+    package var partitioningCacheMultiple = 4
     /// One family's memtable is written to a file beyond this, in bytes.
     package var writeBufferBytes = 32 << 20
     /// All memtables together; the largest is written to a file beyond this, in bytes.
@@ -23,7 +26,7 @@ package struct RocksDBOptions: Sendable {
     package var tableFileBytes: UInt64 = 64 << 20
     /// Table and blob files kept open, at most; fewer where the process may open few. Each costs a descriptor and a little memory;
     /// beyond it, they are opened again when read, and a `.memory` read of one that is not open is `.incomplete`.
-    package var openFilesMax = 512
+    package var openFilesMax = 65_536
     /// The free space below which the engine refuses writes, in bytes. Below twice as much, the store reclaims space at a higher cost.
     package var reservedBytes = 256 << 20
     /// Between two looks for space that can be reclaimed.
@@ -45,8 +48,9 @@ package struct RocksDBOptions: Sendable {
     /// How many files a store keeps open in a process that may open `descriptorCountMax`.
     ///
     /// All stores together stay within a quarter of those: the live one takes an eighth, and the rest is for its logs and compactions
-    /// and for the checkpoints that a snapshot, a backup and a check may be reading at the same time.
+    /// and for the checkpoints that a snapshot, a backup and a check may be reading at the same time. Those are read in order
+    /// and with a small cache, so more open files would only cost memory.
     package func openFileCount(descriptorCountMax: Int, isReadOnly: Bool) -> Int {
-        min(openFilesMax, descriptorCountMax / (isReadOnly ? 48 : 8))
+        min(openFilesMax, isReadOnly ? min(512, descriptorCountMax / 48) : descriptorCountMax / 8)
     }
 }

@@ -71,14 +71,22 @@ import CRocksDB
         }
         let options = unsafe Self.makeReadOptions(tier, snapshot: snapshot)
         unsafe rocksdb_readoptions_set_ignore_range_deletions(options, family.deletesRanges ? 0 : 1)
-        return unsafe RocksDBCursor(database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound)
+        return unsafe RocksDBCursor(
+            database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound,
+            hints: database.runHints[family.index])
     }
 
     private static func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer?) -> OpaquePointer {
         let options = unsafe rocksdb_readoptions_create().unsafelyUnwrapped
         if let snapshot = unsafe snapshot { unsafe rocksdb_readoptions_set_snapshot(options, snapshot) }
         let blockCacheTier: CInt = 1
-        if tier == .memory { unsafe rocksdb_readoptions_set_read_tier(options, blockCacheTier) }
+        if tier == .memory {
+            unsafe rocksdb_readoptions_set_read_tier(options, blockCacheTier)
+            // RocksDB 7.8 reads a partition of an index from the file whatever the tier is, but not after the deadline has passed.
+            unsafe rocksdb_readoptions_set_deadline(options, 1)
+            // An event loop spends about a millisecond on this many deleted entries.
+            unsafe rocksdb_readoptions_set_max_skippable_internal_keys(options, 10_000)
+        }
         return unsafe options
     }
 }

@@ -96,6 +96,12 @@ package final class RocksDBStore: KeyValueStore {
         return database.statistics() + (reclaimer?.statistics ?? [])
     }
 
+    /// How many entries a cursor has to skip in the `DeletedRun` at `key`, by RocksDB's counters. Blocks.
+    package func skippedEntryCount(at key: [UInt8], in family: ColumnFamily) throws(KeyValueStoreError) -> Int {
+        guard let database = currentDatabase else { throw .storeIsClosed }
+        return try database.deletedRun(at: key, inFamily: family.index).entryCount
+    }
+
     /// Waits for a write that is under way and for background work. The files stay locked until the snapshots, cursors and
     /// transactions that others still hold are released; their reads throw `.closed` from now on.
     package func close() {

@@ -57,6 +57,9 @@ struct TransactionOverlay {
         families = Array(repeating: Family(), count: familyCount)
     }
 
+    /// Enough for all writes in a RocksDB batch, which adds a type, a family and two lengths to each, and has a header.
+    var batchByteCount: Int { bytes.count + 12 * families.reduce(1) { $0 + $1.writes.count } }
+
     /// - Parameter value: is copied; nil: a deletion.
     mutating func record(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
         precondition(families.indices.contains(family.index), "a write to a column family that the store was not opened with")

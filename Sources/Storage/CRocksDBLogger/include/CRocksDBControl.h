@@ -14,10 +14,21 @@ extern "C" {
 typedef struct rocksdb_t rocksdb_t;
 typedef struct rocksdb_options_t rocksdb_options_t;
 typedef struct rocksdb_column_family_handle_t rocksdb_column_family_handle_t;
+typedef struct rocksdb_writebatch_t rocksdb_writebatch_t;
+
+// An empty batch that holds this many bytes without growing.
+rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count);
 
 // Makes every failure to write the log, a memtable or the manifest final: the database refuses writes until it is opened again. A
 // compaction that fails for lack of space or of descriptors has changed nothing, and is tried again instead.
 void crocksdb_make_write_errors_final(rocksdb_options_t *options);
+
+// Lets `crocksdb_partition_new_tables` control a database that is opened with these options, or with copies of them for its families.
+// The options must already have their block-based table factory.
+void crocksdb_allow_partitions(rocksdb_options_t *options);
+
+// Sets whether tables that are written from now on have partitioned filters and indexes. Both kinds can always be read.
+void crocksdb_partition_new_tables(rocksdb_options_t *options, bool is_on);
 
 // Writes the memtables of these families to files and waits for that. Under `atomic_flush` it is one change of the manifest.
 // Unless `may_stall_writes` is set, it first waits until the flush would not hold up other writes.
@@ -36,6 +47,27 @@ bool crocksdb_compact_tables(
     rocksdb_t *database, rocksdb_column_family_handle_t *family, const uint64_t *numbers, size_t count, int level,
     uint64_t table_byte_count, char **error);
 
+// Whether opening this table file fails with an error that contains `text`.
+bool crocksdb_table_fails_with(const char *path, const char *text);
+
+// Counts the deletions and the hidden records that iterators skip on this thread between the two calls.
+void crocksdb_begin_counting_skips(void);
+size_t crocksdb_end_counting_skips(void);
+
+// The keys strictly between two others. A null key means that there is no bound on that side.
+typedef struct {
+    const char *after;
+    size_t after_count;
+    const char *before;
+    size_t before_count;
+} crocksdb_gap;
+
+// Finds the gap between live records that contains `key` or ends at it, and returns how many entries an iterator skips there. It
+// stops after `count_max` entries in each direction. The caller frees both keys, even after an error.
+size_t crocksdb_measure_gap(
+    rocksdb_t *database, rocksdb_column_family_handle_t *family, const char *key, size_t key_count, size_t count_max,
+    crocksdb_gap *gap, char **error);
+
 typedef struct {
     uint64_t number;
     uint64_t byte_count;
@@ -49,6 +81,7 @@ typedef struct {
     size_t first_key;
     size_t last_key;
     int level;
+    bool overlaps_gap;
 } crocksdb_table;
 
 typedef struct {
@@ -68,7 +101,7 @@ typedef struct {
 } crocksdb_files;
 
 // The files that a family has now. The caller passes the result to `crocksdb_files_destroy`.
-crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family);
+crocksdb_files crocksdb_files_create(rocksdb_t *database, rocksdb_column_family_handle_t *family, crocksdb_gap gap);
 void crocksdb_files_destroy(crocksdb_files files);
 
 #ifdef __cplusplus
