@@ -122,9 +122,8 @@ paths:
       summary: Add a node
       description: |
         Start the node first, with an empty data directory and `metadata.replication.join: true`. It joins as a learner,
-        receives the state and the object bodies, and is then promoted to a voter. If it does not catch up within half an hour,
-        it is removed again and the request fails with `DidNotCatchUp`. The half hour restarts whenever the node receives
-        bodies.
+        receives the state and the object bodies, and is then promoted to a voter. If it makes no progress for half an hour,
+        it is removed again and the request fails with `DidNotCatchUp`.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true

@@ -64,6 +64,7 @@ struct ReplicationKeys {
     var electionTimeout: Located<Int>
     var heartbeatInterval: Located<Int>
     var snapshotIntervalSeconds: Int
+    var snapshotRate: Int
     var logEntriesMax: Int
     var logDirectory: Located<String>
     var snapshotDirectory: Located<String>
@@ -89,7 +90,10 @@ struct ReplicationKeys {
         nodesAreMissing = !section.has("nodes")
         nodeID = section.required("node_id", .nodeID, environment: "RUSTFS_NODE_ID")
         joins = section.value("join", .truth, default: false)
-        (electionTimeout, heartbeatInterval, snapshotIntervalSeconds, logEntriesMax, logDirectory, snapshotDirectory) =
+        (
+            electionTimeout, heartbeatInterval, snapshotIntervalSeconds, logEntriesMax, logDirectory, snapshotDirectory,
+            snapshotRate
+        ) =
             section.section("raft") { raft in
                 (
                     raft.value("election_timeout_ms", .integer(50...60_000), default: 1000),
@@ -100,7 +104,8 @@ struct ReplicationKeys {
                         "log_dir", .path, default: "\(dataDirectory)/raft/log", documentedDefault: "<data_dir>/raft/log"),
                     raft.value(
                         "snapshot_dir", .path, default: "\(dataDirectory)/raft/snapshot",
-                        documentedDefault: "<data_dir>/raft/snapshot")
+                        documentedDefault: "<data_dir>/raft/snapshot"),
+                    raft.value("snapshot_rate_mib", .integer(1...100_000), default: 128).value
                 )
             }
         readConsistency = section.value("read_consistency", .choice(), default: .linearizable).value
@@ -130,7 +135,8 @@ struct ReplicationKeys {
             nodeID: nodeID?.value ?? 0, joins: joins.value,
             raft: ServerConfiguration.Raft(
                 electionTimeoutMilliseconds: electionTimeout.value, heartbeatIntervalMilliseconds: heartbeatInterval.value,
-                snapshotIntervalSeconds: snapshotIntervalSeconds, logEntriesMax: logEntriesMax,
+                snapshotIntervalSeconds: snapshotIntervalSeconds, snapshotRateMebibytes: snapshotRate,
+                logEntriesMax: logEntriesMax,
                 logDirectory: logDirectory.value, snapshotDirectory: snapshotDirectory.value),
             readConsistency: readConsistency, stalenessMillisecondsMax: stalenessMillisecondsMax, writeQuorum: writeQuorum,
             batchSizeMax: batchSizeMax, batchTimeoutMilliseconds: batchTimeoutMilliseconds,

@@ -231,6 +231,7 @@ extension ServerConfiguration {
         package var electionTimeoutMilliseconds: Int
         package var heartbeatIntervalMilliseconds: Int
         package var snapshotIntervalSeconds: Int
+        package var snapshotRateMebibytes: Int
         package var logEntriesMax: Int
         package var logDirectory: String
         package var snapshotDirectory: String

@@ -83,6 +83,8 @@ package enum ReplicaNote: Sendable, Hashable {
     /// A member has a problem, or no longer has it. Each is noted once.
     case problem(NodeID, NodeProblem, isOver: Bool)
     case snapshotSendFailed(to: NodeID, SnapshotAnswer.Result?)
+    /// Too much log was kept for these followers, which now need a newer snapshot.
+    case catchUpAbandoned([NodeID], logByteCount: UInt64, isShortOfSpace: Bool)
     case snapshotReceptionFailed(ReceptionFailure)
     case snapshotFailed(detail: String)
     case storeCheckFailed(detail: String)

@@ -64,6 +64,8 @@ package enum ReplicaEvent: Sendable {
     case snapshotOutdated(isUrgent: Bool)
     /// Writes are refused for lack of space, and the log has segments that a snapshot would free.
     case logFillsDisk
+    /// The free space on the log's disk beyond the reserve. Sent regularly, because it also enforces the limit on the log.
+    case logSpace(spareByteCount: UInt64)
     /// Answers `openReception`: so many chunks, from the first on, are there already.
     case receptionOpened(SnapshotID, chunkCount: UInt64)
     /// Answers `storeChunk`.

@@ -58,6 +58,8 @@ package struct SnapshotSettings: Sendable {
     package var keptByteCount: UInt64 = 64 << 20
     /// Log that stays for the slowest active follower, at most.
     package var keptForFollowersByteCountMax: UInt64 = 512 << 20
+    /// The log that stays for a follower that was sent a snapshot may be this much larger than the newest snapshot.
+    package var heldExtraByteCountMax: UInt64 = 4 << 30
 
     /// To so many followers at once; others wait.
     package var transferCountMax = 2
@@ -67,6 +69,8 @@ package struct SnapshotSettings: Sendable {
     /// A transfer in which nothing happens for so long is over; within a while it goes on where it stopped.
     package var silenceMilliseconds: UInt64 = 10_000
     package var resumeMilliseconds: UInt64 = 300_000
+    /// A follower that unpacks a snapshot more slowly than this counts as silent.
+    package var unpackingBytesPerSecondMin: UInt64 = 8 << 20
     /// A chunk that was asked for and has not come is asked for again.
     package var chunkRetryMilliseconds: UInt64 = 1000
 
@@ -78,7 +82,7 @@ package struct MembershipSettings: Sendable {
     /// A learner is caught up when it has this share of the log, in thousandths, and lacks no more than so many entries.
     package var caughtUpThousandths = 990
     package var gapCountMax = 1000
-    /// For the whole of catching up; then the learner is removed again.
+    /// A learner that makes no progress for this long is removed again.
     package var catchUpMilliseconds: UInt64 = 1_800_000
     /// For the new node to answer, and for each change to be made.
     package var stepMilliseconds: UInt64 = 10_000

@@ -42,6 +42,7 @@ extension ClusterConfiguration {
         heartbeatInterval = .milliseconds(replication.raft.heartbeatIntervalMilliseconds)
         logEntryCountMax = replication.raft.logEntriesMax
         snapshotIntervalMilliseconds = UInt64(replication.raft.snapshotIntervalSeconds) * 1000
+        snapshotBytesPerSecond = UInt64(replication.raft.snapshotRateMebibytes) << 20
         batchCountMax = replication.batchSizeMax
         version = Self.version(replication, logger)
         let bodies = replication.bodies

@@ -32,6 +32,7 @@ final class TestNode {
     var holdsLog = false
     var holdsApply = false
     var holdsInstall = false
+    var holdsUnpacking = false
     private var heldWrites: [(batch: LogBatch, number: UInt64)] = []
     private var heldInstall: SnapshotID?
     private var heldEntries: [[Entry]] = []
@@ -252,12 +253,9 @@ final class TestNode {
 
     private func replaceState(_ file: InMemoryStore.Checkpoint, _ entry: Entry, at now: ClockReading) throws {
         let next = InMemoryStore(checkpoint: file)
-        let transaction = next.makeTransaction()
         guard
-            let report = try machine?.replaceMetadata(
-                with: next.makeSnapshot(), keeping: store.makeSnapshot(), at: entry, in: transaction)
+            let report = try machine?.replaceMetadata(with: next, keeping: store.makeSnapshot(), at: entry)
         else { return }
-        try next.commit(transaction, durability: .synced)
         store = next
         applied(report, at: now)
     }
@@ -324,8 +322,14 @@ final class TestNode {
                 message: .snapshotChunk(chunk)))
     }
 
+    func releaseUnpacking(at now: ClockReading) {
+        holdsUnpacking = false
+        if let reception { finishReception(reception.offer.id, at: now) }
+        perform(at: now)
+    }
+
     private func finishReception(_ id: SnapshotID, at now: ClockReading) {
-        guard let reception, reception.offer.id == id else { return }
+        guard !holdsUnpacking, let reception, reception.offer.id == id else { return }
         let bytes = reception.chunks.flatMap { $0 }
         if StoreBytes.fingerprint(bytes) == id.fingerprint {
             answer(.receptionFinished(id), at: now)

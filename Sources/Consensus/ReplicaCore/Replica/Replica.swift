@@ -27,6 +27,7 @@ package struct Replica: Sendable {
     private var logWrites = LogWriteWatch()
     private var snapshots: Snapshots
     private var membership = Membership()
+    private var newcomer = NewcomerProgress()
     private var leadershipTransfer = LeadershipTransfer()
     private var verification = Verification()
     private var housekeeping = Housekeeping()
@@ -114,6 +115,7 @@ package struct Replica: Sendable {
         case .snapshotFailed(let detail): snapshots.failed(detail, &local)
         case .snapshotOutdated(let isUrgent): snapshots.renew(isUrgent: isUrgent, &local)
         case .logFillsDisk: snapshots.cutLog(&local)
+        case .logSpace(let byteCount): snapshots.limitLog(spareByteCount: byteCount, &local)
         case .receptionOpened(let id, let chunkCount): snapshots.receptionOpened(id, chunkCount, &local)
         case .chunkStored(let id, let number): snapshots.chunkStored(id, number, &local)
         case .receptionFinished(let id): snapshots.receptionFinished(id, &local)
@@ -217,6 +219,7 @@ package struct Replica: Sendable {
         reads.tick(&local)
         if local.isMember {
             snapshots.tick(&local)
+            if newcomer.advance(membership.operation, snapshots.transfers, local) { membership.extendCatchUp(at: local.now) }
             membership.tick(&local)
             leadershipTransfer.tick(&local)
             housekeeping.tick(areMembersChanging: membership.operation != nil, &local)
@@ -342,7 +345,7 @@ package struct Replica: Sendable {
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
-            .wallClock, .observed,
+            .wallClock, .observed, .logSpace,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -11,10 +11,25 @@ struct SnapshotTransfers: Sendable {
         /// The last sign of the receiver.
         var heardAt: ClockReading
         var offeredAt: ClockReading
-        /// It has asked for a chunk.
-        var hasBegun = false
+        /// The number of chunks up to and including the last one that it asked for.
+        var requestedCount: UInt64 = 0
         /// The chunk that it asked for and that was not sent yet.
         var requested: UInt64?
+
+        var requestedShare: Double { Double(requestedCount) / Double(max(offer.chunkCount, 1)) }
+
+        /// After the last chunk, the receiver says nothing about the snapshot until it has unpacked it.
+        ///
+        /// - Returns: the share of the time allowed for that which has passed; nil if it is not unpacking, is overdue or is gone.
+        func unpackingShare(_ local: LocalNode) -> Double? {
+            let policy = local.settings.snapshots
+            guard requestedCount == offer.chunkCount, let aliveAt = local.peers[node]?.heardAt,
+                local.now.milliseconds(since: aliveAt) < policy.silenceMilliseconds
+            else { return nil }
+            let seconds = Double(local.now.milliseconds(since: heardAt)) / 1000
+            let share = seconds * Double(policy.unpackingBytesPerSecondMin) / Double(offer.byteCount)
+            return share < 1 ? share : nil
+        }
     }
 
     private(set) var transfers: [Transfer] = []
@@ -28,8 +43,9 @@ struct SnapshotTransfers: Sendable {
     private var allowance: UInt64 = 0
     private var refilledAt: ClockReading?
 
-    /// No follower is about to need the log behind a snapshot.
     var areOver: Bool { transfers.isEmpty && arriving.isEmpty }
+    /// A follower is about to need the log behind a snapshot.
+    var needLog: Bool { !arriving.isEmpty || transfers.contains { !$0.isRebuild } }
     var count: Int { transfers.count }
 
     func isSending(_ id: SnapshotID) -> Bool {
@@ -97,7 +113,7 @@ struct SnapshotTransfers: Sendable {
             chunk < transfers[place].offer.chunkCount
         else { return }
         transfers[place].heardAt = now
-        transfers[place].hasBegun = true
+        transfers[place].requestedCount = chunk + 1
         transfers[place].requested = chunk
     }
 

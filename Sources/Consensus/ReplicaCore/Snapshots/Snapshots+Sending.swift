@@ -35,6 +35,7 @@ extension Snapshots {
 
     private mutating func begin(_ offer: SnapshotOffer, to follower: NodeID, isRebuild: Bool, _ local: inout LocalNode) {
         transfers.begin(offer, to: follower, isRebuild: isRebuild, at: local.now)
+        logHolds.begin(for: follower, after: offer.mark.index, at: local.now)
         local.send(.snapshotOffer(offer), to: follower)
     }
 
@@ -98,23 +99,36 @@ extension Snapshots {
         }
         for transfer in transfers.transfers {
             let progress = local.core.progress(of: transfer.node)
+            let isSilent = local.now.milliseconds(since: transfer.heardAt) >= policy.silenceMilliseconds
             if transfer.isRebuild ? progress == nil : progress?.state != .snapshot {
                 // Its log has caught up with the snapshot, or it is no member any more.
                 endTransfer(to: transfer.node, isReceived: true, &local)
-            } else if local.now.milliseconds(since: transfer.heardAt) >= policy.silenceMilliseconds {
+            } else if isSilent, transfer.unpackingShare(local) == nil {
                 local.effects.append(.note(.snapshotSendFailed(to: transfer.node, nil)))
                 transfers.breakOff(transfer, at: local.now, countMax: policy.transferCountMax)
                 endTransfer(to: transfer.node, isReceived: false, &local)
-            } else if !transfer.hasBegun, local.now.milliseconds(since: transfer.offeredAt) >= policy.chunkRetryMilliseconds {
+            } else if isSilent || transfer.requestedCount == 0,
+                local.now.milliseconds(since: transfer.offeredAt) >= policy.chunkRetryMilliseconds
+            {
+                // The offer or the answer may have been lost, or the follower may have restarted.
                 transfers.offered(transfer.node, at: local.now)
                 local.send(.snapshotOffer(transfer.offer), to: transfer.node)
             }
         }
     }
 
+    /// Ends all transfers. The core asks again for those that are still needed.
+    mutating func cancelTransfers(_ local: inout LocalNode) {
+        for follower in transfers.transfers.map(\.node) + transfers.waiting {
+            local.core.reportSnapshot(follower, isReceived: false)
+        }
+        endTransfers(&local)
+    }
+
     /// Another node leads, whose core knows nothing of them.
     mutating func endTransfers(_ local: inout LocalNode) {
         transfers.endAll()
+        logHolds = LogHolds()
         release(&local)
     }
 }

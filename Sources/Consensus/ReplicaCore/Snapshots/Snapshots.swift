@@ -25,6 +25,7 @@ struct Snapshots: Sendable {
     var logSizes: LogSizes
     /// On the leader.
     var transfers = SnapshotTransfers()
+    var logHolds = LogHolds()
     var rebuildOfferedAt: ClockReading?
     /// On a follower.
     var reception: SnapshotReception?
@@ -40,6 +41,7 @@ struct Snapshots: Sendable {
         if local.store.isWithheld { withhold(&local) }
         takeIfDue(&local)
         tickTransfers(&local)
+        if logHolds.advance(transfers, logSizes, local) { isCompactionDue = true }
         tickReception(&local)
         compactIfPossible(&local)
     }
@@ -66,7 +68,9 @@ struct Snapshots: Sendable {
         let behind = newestIndex(local)
         guard local.applied > behind else { return false }
         let policy = local.settings.snapshots
-        let byteCount = logSizes.byteCount(behind: behind)
+        // A snapshot frees only applied entries, and a node that is catching up may have gigabytes of others.
+        let total = logSizes.byteCount(behind: behind)
+        let byteCount = total - min(total, logSizes.byteCount(behind: local.applied))
         if byteCount > policy.urgentByteCount { return isRetryDue(local) }
         // One of the middle of a replay would say little about a long log, and hold up the next one.
         guard local.applied >= committedAtStart, isFree(after: policy.spacingMilliseconds, local.now) else { return false }
@@ -166,10 +170,8 @@ struct Snapshots: Sendable {
     private mutating func withhold(_ local: inout LocalNode) {
         isTakingDamaged = isTaking
         answer(.refused(.snapshotFailed("the store is damaged")), &local)
-        for transfer in transfers.transfers { local.core.reportSnapshot(transfer.node, isReceived: false) }
         retireNewest()
-        for follower in transfers.waiting { local.core.reportSnapshot(follower, isReceived: false) }
-        endTransfers(&local)
+        cancelTransfers(&local)
     }
 
     /// Lets those go that no transfer needs any more.
@@ -195,14 +197,28 @@ struct Snapshots: Sendable {
         return .install(reception.id, append)
     }
 
+    /// Makes followers start over if the log that is kept for them has outgrown the snapshot, or the space that is left.
+    mutating func limitLog(spareByteCount: UInt64, _ local: inout LocalNode) {
+        guard local.isLeader, let newest, let floor = logHolds.floor, isCompactionDue || floor < newest.id.index else { return }
+        let policy = local.settings.snapshots
+        let byteCount = logSizes.byteCount(behind: transfers.needLog ? local.core.baseIndex : floor)
+        let limit = min(spareByteCount, newest.byteCount + policy.heldExtraByteCountMax)
+        guard byteCount > max(limit, policy.keptForFollowersByteCountMax) else { return }
+        local.effects.append(
+            .note(.catchUpAbandoned(logHolds.nodes, logByteCount: byteCount, isShortOfSpace: limit == spareByteCount)))
+        cancelTransfers(&local)
+        isCompactionDue = true
+        compactIfPossible(&local)
+    }
+
     /// A snapshot that is on its way is of use only if the log goes on behind it when it has arrived: until then nothing is
     /// cut.
     private mutating func compactIfPossible(_ local: inout LocalNode) {
-        guard isCompactionDue, transfers.areOver, let newest else { return }
+        guard isCompactionDue, !transfers.needLog, let newest else { return }
         // The core may have asked for a transfer in this very turn.
         guard !local.isLeader || !local.core.peers.contains(where: { $0.state == .snapshot }) else { return }
         isCompactionDue = false
-        let floor = compactionFloor(newest.id.index, local)
+        let floor = min(compactionFloor(newest.id.index, local), logHolds.floor ?? newest.id.index)
         guard floor > local.core.baseIndex, local.core.term(at: floor) != nil else { return }
         local.core.compacted(to: floor)
         logSizes.compact(to: floor)
@@ -219,8 +235,6 @@ struct Snapshots: Sendable {
         for peer in local.core.peers where peer.node != local.id && peer.isActive {
             slowest = min(slowest, max(peer.match, peer.pendingSnapshot ?? .zero))
         }
-        // They are of use only with the log behind them.
-        for broken in transfers.broken { slowest = min(slowest, broken.offer.mark.index) }
         return max(slowest, min(floor, logSizes.index(with: policy.keptForFollowersByteCountMax)))
     }
 }

@@ -1,4 +1,6 @@
 import Engines
+import FileAccess
+import KeyValueStore
 import MetadataState
 import NIOCore
 import NIOPosix
@@ -51,11 +53,18 @@ final class SpaceWatch: Sendable {
                 guard case .active = state else { return }
                 let (isShort, isFull) = (reserve.isShort, refusals.withLock { $0.adding != nil })
                 if node.writer.setFrugal(isFull), isFull { node.post(.event(.logFillsDisk)) }
+                node.post(.event(.logSpace(spareByteCount: Self.spareLogByteCount(node.configuration))))
                 guard node.storage.isSnapshotOutdated(isShortOfSpace: isShort) else { return }
                 node.post(.event(.snapshotOutdated(isUrgent: isQuiet || isShort)))
             }
         }
         timers.withLock { $0.append(task) }
+    }
+
+    /// The log may have a disk of its own. Large bodies are refused below twice the reserve, so that much is not spare.
+    private static func spareLogByteCount(_ node: RaftNodeConfiguration) -> UInt64 {
+        let free = (try? node.fileSystem.availableByteCount(at: node.logDirectory)) ?? .max
+        return free - min(free, 2 * UInt64(node.store.reservedBytes))
     }
 
     func stop() { for timer in timers.withLock({ $0 }) { timer.cancel() } }

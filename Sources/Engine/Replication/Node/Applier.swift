@@ -287,10 +287,7 @@ final class Applier: Sendable {
         let store: RocksDBStore
         do {
             store = try storage.restore(replacement.snapshot, at: entry.index, entry.term) { store in
-                let transaction = store.makeTransaction()
-                report = try machine.replaceMetadata(
-                    with: store.makeSnapshot(), keeping: old.makeSnapshot(), at: entry, in: transaction)
-                try store.commit(transaction, durability: .synced)
+                report = try machine.replaceMetadata(with: store, keeping: old.makeSnapshot(), at: entry)
             }
         } catch { throw .replacement(entry.index, reason: "\(error)") }
         guard let report else { preconditionFailure("a state was made of nothing") }

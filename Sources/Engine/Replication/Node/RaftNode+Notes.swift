@@ -42,6 +42,11 @@ extension RaftNode {
             logger.warning(
                 "A snapshot could not be sent",
                 metadata: ["peer": "\(receiver.rawValue)", "answer": "\(result.map { "\($0)" } ?? "none")"])
+        case .catchUpAbandoned(let nodes, let byteCount, let isShortOfSpace):
+            let remedy = isShortOfSpace ? "free up space on the log's disk" : "raise snapshot_rate_mib or reduce the write load"
+            logger.warning(
+                "The log grew too large while a node was catching up; it will start over with a newer snapshot",
+                metadata: ["peers": "\(nodes.map(\.rawValue))", "bytes": "\(byteCount)", "remedy": "\(remedy)"])
         case .snapshotReceptionFailed(let failure):
             logger.warning("A snapshot could not be received", metadata: ["error": "\(failure)"])
         case .snapshotFailed(let detail): logger.error("A snapshot could not be taken", metadata: ["error": "\(detail)"])

@@ -140,6 +140,7 @@ public struct ClusterConfiguration: Sendable {
 
     // What only the server lets its operator choose.
     package var snapshotIntervalMilliseconds: UInt64 = 3_600_000
+    package var snapshotBytesPerSecond: UInt64 = 128 << 20
     package var batchCountMax = 100
     package var version = ClusterVersion.newest
     package var bodyKeeper = BodyKeeperSettings()

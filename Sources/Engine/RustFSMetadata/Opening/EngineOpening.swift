@@ -122,6 +122,7 @@ package enum EngineOpening {
         node.replica.batchCountMax = cluster.batchCountMax
         node.replica.snapshots.entryCountMax = cluster.logEntryCountMax
         node.replica.snapshots.intervalMilliseconds = cluster.snapshotIntervalMilliseconds
+        node.replica.snapshots.bytesPerSecondMax = cluster.snapshotBytesPerSecond
         node.replica.version = cluster.version
         node.replica.scrubPeriodMilliseconds = cluster.bodyKeeper.scrubPeriodMilliseconds
         node.store.blockCacheBytes = configuration.cacheByteCount

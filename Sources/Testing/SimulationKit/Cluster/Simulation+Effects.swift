@@ -112,6 +112,7 @@ extension Simulation {
         case .malformedForward(let sender):
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
+            .catchUpAbandoned,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:
             break
         }

@@ -50,9 +50,10 @@ extension Simulation {
         case .membership: changeMembers(&random)
         case .transfers: ask(.transferLeadership(to: random.pick(nodes).id), leader() ?? node)
         case .forcedSnapshots:
-            switch random.next(below: 4) {
+            switch random.next(below: 5) {
             case 0: try feed(.snapshotOutdated(isUrgent: random.chance(1, in: 2)), to: node)
             case 1: try feed(.logFillsDisk, to: node)
+            case 2: try feed(.logSpace(spareByteCount: 0), to: leader() ?? node)
             default: ask(.takeSnapshot, node)
             }
         default: preconditionFailure("a fault that does not come suddenly")

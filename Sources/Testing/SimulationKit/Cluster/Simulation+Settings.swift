@@ -68,6 +68,8 @@ extension Simulation {
         snapshots.chunkByteCount = UInt32(random.pick([64, 128]))
         snapshots.bytesPerSecondMax = random.chance(1, in: 3) ? 4_096 : nil
         snapshots.silenceMilliseconds = 500
+        snapshots.resumeMilliseconds = 2_000
+        snapshots.unpackingBytesPerSecondMin = 256
         snapshots.chunkRetryMilliseconds = 100
         return snapshots
     }

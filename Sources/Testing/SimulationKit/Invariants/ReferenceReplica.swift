@@ -129,10 +129,7 @@ struct ReferenceReplica {
                 .restoresArePrepared, "entry \(entry.index) restores file \(replacement.file.id), which nobody has made")
         }
         let next = InMemoryStore(checkpoint: checkpoint)
-        let transaction = next.makeTransaction()
-        let report = try machine.replaceMetadata(
-            with: next.makeSnapshot(), keeping: store.makeSnapshot(), at: entry, in: transaction)
-        try next.commit(transaction, durability: .synced)
+        let report = try machine.replaceMetadata(with: next, keeping: store.makeSnapshot(), at: entry)
         store = next
         restored[replacement.restore] = entry.index
         return report

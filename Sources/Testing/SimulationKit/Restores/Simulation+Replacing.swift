@@ -73,10 +73,8 @@ extension Simulation {
         var machine = process.machine
         let report: ApplyReport
         do {
-            let transaction = store.makeTransaction()
             report = try machine.replaceMetadata(
-                with: store.makeSnapshot(), keeping: node.store.makeSnapshot(), at: entry, in: transaction)
-            try store.commit(transaction, durability: .synced)
+                with: store, keeping: node.store.makeSnapshot(), at: entry, tombstoneCountMax: 1)
         } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot restore at \(entry.index): \(error)") }
         let dice = isHealing ? 2 : restoreRandom.next(below: 24)
         let reason = "the machine stops while its state is replaced"

@@ -1,0 +1,137 @@
+import Raft
+import ReplicaCore
+import ReplicaTestKit
+import Testing
+
+@Suite("A snapshot that takes long to send, unpack and catch up with")
+struct LargeSnapshotTests {
+    /// A cluster of one that is adding a second node, which does not finish unpacking until the test lets it.
+    private struct Joining {
+        let cluster: TestCluster
+        let leader: TestNode
+        let node: TestNode
+        let token: RequestToken
+
+        init(_ adjust: (inout ReplicaSettings) -> Void = { _ in }) throws {
+            var settings = SnapshotTests.settings
+            settings.snapshots.unpackingBytesPerSecondMin = 1
+            settings.raft.messageByteCountMax = 300
+            settings.membership.catchUpMilliseconds = 1500
+            adjust(&settings)
+            cluster = try TestCluster.ready(1, settings: settings)
+            leader = cluster.nodes[0]
+            for number in 0..<30 { try cluster.putAndWait("k\(number)", 1, on: leader) }
+            node = try cluster.add(MembershipTests.newcomer(2, settings: settings))
+            node.holdsUnpacking = true
+            token = cluster.command(.add(node.node, address: []), on: leader)
+        }
+
+        var base: LogIndex? { leader.replica?.local.core.baseIndex }
+        var outcome: CommandOutcome? { leader.commands[token] }
+        var hasFailedToSend: Bool { leader.notes.contains { if case .snapshotSendFailed = $0 { true } else { false } } }
+
+        func awaitUnpacking() throws { try cluster.run { node.replica?.receivedShare == 1 } }
+
+        /// Each write takes 50 ms.
+        func write(_ count: Int) throws {
+            for _ in 0..<count {
+                try cluster.putAndWait("load", 1, on: leader)
+                cluster.run(milliseconds: 50)
+            }
+        }
+
+        func expectJoined() throws {
+            try cluster.run { outcome != nil }
+            try #require(outcome == .done)
+            try cluster.settle()
+            try cluster.expectSound()
+        }
+    }
+
+    @Test("One snapshot is enough under load, though each phase outlasts the timeouts")
+    func joinsUnderLoad() throws {
+        let joining = try Joining { $0.snapshots.bytesPerSecondMax = 300 }
+        let (cluster, node) = (joining.cluster, joining.node)
+        try joining.write(40)
+        #expect(try #require(node.replica?.receivedShare) < 1)
+        try joining.awaitUnpacking()
+        try joining.write(40)
+        #expect(!joining.hasFailedToSend)
+        node.releaseUnpacking(at: cluster.now)
+        for _ in 0..<20 {
+            node.holdsLog = true
+            try joining.write(1)
+            cluster.run(milliseconds: 50)
+            node.releaseLog(at: cluster.now)
+        }
+        #expect(joining.outcome == nil)
+        try joining.expectJoined()
+        #expect(node.installCount == 1)
+        cluster.run(milliseconds: 50)
+        #expect(joining.base == joining.leader.replica?.newestSnapshot?.id.index, "the log is released")
+    }
+
+    @Test("A node that restarts while it unpacks is offered the snapshot again")
+    func restarts() throws {
+        let joining = try Joining()
+        try joining.awaitUnpacking()
+        joining.node.crash()
+        joining.node.holdsUnpacking = false
+        try joining.node.begin(at: joining.cluster.now)
+        try joining.expectJoined()
+    }
+
+    @Test("A new node that never finishes unpacking is removed")
+    func hangs() throws {
+        let joining = try Joining { $0.snapshots.unpackingBytesPerSecondMin = 4096 }
+        try joining.cluster.run { joining.outcome != nil }
+        let isRemoved = if case .refused(.didNotCatchUp)? = joining.outcome { true } else { false }
+        #expect(isRemoved && joining.hasFailedToSend)
+    }
+
+    @Test("The log is kept only for a while for a node that has died")
+    func dies() throws {
+        let joining = try Joining { ($0.snapshots.resumeMilliseconds, $0.membership.catchUpMilliseconds) = (2000, 60_000) }
+        try joining.awaitUnpacking()
+        let needed = try #require(joining.leader.replica?.newestSnapshot?.id.index)
+        joining.node.crash()
+        try joining.write(50)
+        #expect(try #require(joining.base) <= needed)
+        try joining.write(40)
+        #expect(try #require(joining.base) > needed)
+    }
+
+    @Test("The node starts over when the log outgrows the disk or the snapshot", arguments: ["disk", "snapshot", "neither"])
+    func bounded(by limit: String) throws {
+        let joining = try Joining { if limit == "snapshot" { $0.snapshots.heldExtraByteCountMax = 0 } }
+        let (cluster, leader) = (joining.cluster, joining.leader)
+        try joining.awaitUnpacking()
+        let base = joining.base
+        // These make the log grow, but not the state.
+        for _ in 0..<400 { _ = cluster.propose(TestOperations.bytes(TestOperations.setUp[0]), on: leader) }
+        try joining.write(5)
+        leader.handle(.logSpace(spareByteCount: limit == "disk" ? 1000 : 1 << 40), at: cluster.now)
+        let reasons = leader.notes.compactMap { note -> String? in
+            guard case .catchUpAbandoned([joining.node.node], _, let isShortOfSpace) = note else { return nil }
+            return isShortOfSpace ? "disk" : "snapshot"
+        }
+        #expect(reasons == (limit == "neither" ? [] : [limit]))
+        #expect((joining.base == base) == (limit == "neither"))
+        joining.node.releaseUnpacking(at: cluster.now)
+        try joining.expectJoined()
+    }
+
+    @Test("Entries that are not applied yet do not make a snapshot urgent")
+    func backlog() throws {
+        var settings = TestCluster.settings
+        settings.snapshots.urgentByteCount = 3000
+        let cluster = try TestCluster.ready(3, settings: settings)
+        let (leader, slow) = (try #require(cluster.leader), cluster.followers[0])
+        slow.holdsApply = true
+        for number in 0..<60 { try cluster.putAndWait("k\(number)", 1, on: leader) }
+        cluster.run(milliseconds: 300)
+        #expect(slow.replica?.newestSnapshot == nil)
+        slow.releaseApply(at: cluster.now)
+        #expect(slow.replica?.newestSnapshot != nil)
+    }
+}
