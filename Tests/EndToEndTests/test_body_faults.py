@@ -362,6 +362,29 @@ def test_the_scrub_finds_damage_that_nobody_reads(own_cluster):
     assert status(cluster.nodes[0])["repaired"] == 2
 
 
+def test_the_scrub_goes_on_where_it_stopped(own_cluster):
+    cluster = own_cluster(1, replication={"bodies": settings()}).start()
+    node, count, size = cluster.nodes[0], 4, 256 * KIB
+    make_bucket(node)
+    # At a mebibyte a second, the scrub stays in the last body for a minute.
+    for number, length in enumerate([size] * count + [LARGE_BYTES]):
+        assert put(node, f"/{BUCKET}/{number}", bytes(length)).status == 200
+    assert node.stop() == 0
+    node.configuration_path.write_text(node.configuration_path.read_text().replace("scrub_period: 0", "scrub_period: 3600"))
+    (node.data / "metadata" / "mx" / "SCRUB").write_text("not a position")
+    expected = {"verified_bytes": count * size, "total_bytes": count * size + LARGE_BYTES}
+
+    def scrub_to_the_last_body():
+        node.start()
+        wait_until(lambda: (status(node) or {}).get("scrub") == expected, 30, lambda: status(node))
+
+    scrub_to_the_last_body()
+    assert node.stop() == 0
+    flip_block(min(bodies(node).items())[1], 0)
+    scrub_to_the_last_body()
+    assert status(node)["damaged_blocks"] == 0, "the first body is not read again in this round"
+
+
 # Disks that are lost or full.
 
 

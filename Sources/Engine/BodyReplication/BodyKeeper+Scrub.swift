@@ -1,6 +1,7 @@
 import BodyIdentity
 import Logging
 import MetadataState
+import ObjectDataStore
 import ReplicaCore
 import Synchronization
 
@@ -9,17 +10,22 @@ extension BodyKeeper {
     /// Below this rate a round takes less than its period: a few bodies are not read a byte at a time.
     private static let bytesPerSecondMin: UInt64 = 1 << 20
     private static let idleMilliseconds: UInt64 = 1_000
+    /// A crash repeats this much of a round, and the body that was being read.
+    private static let saveMilliseconds: UInt64 = 60_000
 
     func scrub() async {
         guard let period = settings.scrubPeriodMilliseconds else { return }
+        var position = await store.loadScrubPosition()
         while !Task.isCancelled {
             let begin = BootClock.now
             do {
-                try await scrubOnce(period)
-                let elapsed = BootClock.now.milliseconds(since: begin)
+                let isResumed = position.last != nil
+                try await finishRound(&position, period)
+                // How long a resumed round has taken is unknown, so the next one does not wait.
+                let elapsed = isResumed ? period : BootClock.now.milliseconds(since: begin)
                 try await Task.sleep(for: .milliseconds(max(Self.idleMilliseconds, period - min(period, elapsed))))
             } catch is CancellationError {
-                return
+                break
             } catch {
                 // A store that is withheld has been reported already.
                 if (error as? EngineError)?.code != .unavailable {
@@ -28,49 +34,50 @@ extension BodyKeeper {
                 try? await Task.sleep(for: .milliseconds(Self.idleMilliseconds))
             }
         }
+        await store.saveScrubPosition(position)
     }
 
-    /// One round over all bodies. It begins anywhere, so that a node that is restarted often verifies all of them in the end.
-    private func scrubOnce(_ period: UInt64) async throws {
-        let (total, start) = try await survey()
-        scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(verifiedByteCount: 0, totalByteCount: total) }
-        guard total > 0 else { return }
-        let rate = total.multipliedFullWidth(by: 1000)
-        var pacer = Pacer(
-            bytesPerSecond: max(Self.bytesPerSecondMin, rate.high >= period ? .max : period.dividingFullWidth(rate).quotient))
-        try await scrub(from: start, upTo: nil, &pacer)
-        if let start { try await scrub(from: nil, upTo: start, &pacer) }
-    }
-
-    private func scrub(from start: BodyID?, upTo end: BodyID?, _ pacer: inout Pacer) async throws {
-        var last = start
-        while true {
-            let batch = try await references(after: last).bodies
-            guard let next = batch.last else { return }
-            last = next.id
+    /// Verifies the bodies after the position, in the order of their ids.
+    private func finishRound(_ position: inout ScrubPosition, _ period: UInt64) async throws {
+        var pacer = Self.pacer(for: position.totalByteCount, in: period)
+        var savedAt = BootClock.now
+        while case let batch = try await references(after: position.last).bodies, !batch.isEmpty {
             for body in batch {
-                try Task.checkCancellation()
-                if let end, body.id > end { return }
+                // A round has begun, or has outgrown its total and might never end at the old rate.
+                if position.verifiedByteCount + body.length > position.totalByteCount {
+                    position.totalByteCount = try await position.verifiedByteCount + body.length + byteCount(after: body.id)
+                    pacer = Self.pacer(for: position.totalByteCount, in: period)
+                }
+                scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(position) }
                 if !ledger.withState({ $0.missing[body.id] != nil }) { await verify(body, &pacer) }
-                scrubProgress.withLock { $0?.verifiedByteCount += body.length }
+                try Task.checkCancellation()
+                position.last = body.id
+                position.verifiedByteCount += body.length
+                if BootClock.now.milliseconds(since: savedAt) >= Self.saveMilliseconds {
+                    await store.saveScrubPosition(position)
+                    savedAt = BootClock.now
+                }
             }
         }
+        scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(position) }
+        position = ScrubPosition()
+        await store.saveScrubPosition(position)
     }
 
-    /// - Returns: the bytes of all bodies, and one of them, by chance.
-    private func survey() async throws -> (total: UInt64, start: BodyID?) {
-        var (total, count): (UInt64, UInt64) = (0, 0)
-        var (start, last): (BodyID?, BodyID?) = (nil, nil)
+    private static func pacer(for byteCount: UInt64, in period: UInt64) -> Pacer {
+        let rate = byteCount.multipliedFullWidth(by: 1000)
+        return Pacer(
+            bytesPerSecond: max(bytesPerSecondMin, rate.high >= period ? .max : period.dividingFullWidth(rate).quotient))
+    }
+
+    private func byteCount(after id: BodyID) async throws -> UInt64 {
+        var (total, last) = (UInt64(0), id)
         while true {
             try Task.checkCancellation()
             let batch = try await references(after: last).bodies
-            guard let next = batch.last else { return (total, start) }
+            guard let next = batch.last else { return total }
             last = next.id
-            for body in batch {
-                total += body.length
-                count += 1
-                if UInt64.random(in: 0..<count) == 0 { start = body.id }
-            }
+            for body in batch { total += body.length }
         }
     }
 }

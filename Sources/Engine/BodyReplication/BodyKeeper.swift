@@ -72,7 +72,7 @@ package final class BodyKeeper: BodyFallback {
 
     package var status: BodyKeeperStatus {
         let (missingCount, missingByteCount, orphanCount) = ledger.withState {
-            ($0.missing.count, $0.missingByteCount, $0.orphanCount)
+            ($0.missingCount, $0.missingByteCount, $0.orphanCount)
         }
         return BodyKeeperStatus(
             missingCount: missingCount, missingByteCount: missingByteCount, orphanCount: orphanCount,
@@ -194,6 +194,10 @@ package struct BodyKeeperStatus: Sendable {
         package var verifiedByteCount: UInt64
         /// Of the round.
         package var totalByteCount: UInt64
+
+        init(_ position: ScrubPosition) {
+            (verifiedByteCount, totalByteCount) = (position.verifiedByteCount, position.totalByteCount)
+        }
     }
 
     package var missingCount: Int

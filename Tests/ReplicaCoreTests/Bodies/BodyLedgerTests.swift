@@ -13,12 +13,19 @@ import Testing
         var ledger: BodyLedgerState
         var files: Set<BodyID> = []
         var references: [BodyID: UInt64] = [:]
-        var hasPeers = true
+        var unavailable: Set<BodyID> = []
         var isRestoring = false
         var reports: [BodyReport] = []
+        /// How often a walk over the references has begun, and how many of them were listed.
+        var walkCount = 0
+        var listedCount = 0
+        /// What happens while a step is under way.
+        var meanwhile: (inout Node, BodyStep) -> Void = { _, _ in }
 
-        init() {
+        init(missingCountMax: Int = 10, pacedCountMax: UInt64 = .max) {
             var settings = BodyLedgerSettings()
+            settings.missingCountMax = missingCountMax
+            settings.pacedCountMax = pacedCountMax
             settings.passMilliseconds = 1_000
             settings.graceMilliseconds = 2_000
             settings.abandonCountMax = 2
@@ -30,6 +37,12 @@ import Testing
             let bodies = sequences.map(BodyLedgerTests.body)
             for body in bodies { references[body.id] = body.length }
             ledger.referenced(bodies, upTo: LogIndex(sequences.upperBound))
+        }
+
+        mutating func install(_ sequences: ClosedRange<UInt64>) {
+            refer(to: sequences)
+            ledger.stateReplaced()
+            (walkCount, listedCount) = (0, 0)
         }
 
         mutating func release(_ ids: [BodyID]) {
@@ -49,21 +62,25 @@ import Testing
                 case .findReferences(let ids, _): result = .lengths(ids.map { references[$0] })
                 case .listReferences(let last):
                     let bodies = references.map { StoredBody(id: $0.key, length: $0.value) }.sorted { $0.id < $1.id }
-                    result = .references(
-                        Array(bodies.drop { body in last.map { body.id <= $0 } ?? false }.prefix(2)), LogIndex(5))
+                    let slice = Array(bodies.drop { body in last.map { body.id <= $0 } ?? false }.prefix(2))
+                    if last == nil { walkCount += 1 }
+                    listedCount += slice.count
+                    result = .references(slice, LogIndex(5))
+                case .listOrphans(isFirst: true): result = .moreFiles(examinedCount: files.count)
                 case .listOrphans:
                     result = .orphans(files.filter { references[$0] == nil }.sorted(), isRestoring: isRestoring)
                 case .delete(let ids): files.subtract(ids)
                 case .abandon, .verify: break
-                case .fetch(let body, let offset, _):
-                    result = hasPeers ? .piece(byteCount: min(100, body.length - offset), from: NodeID(2)) : .failed
-                case .store(let body): files.insert(body.id)
+                case .fetch(let bodies): result = .stored(bodies.map(\.id).filter { !unavailable.contains($0) })
                 }
                 switch step {
-                case .delete, .abandon, .verify, .fetch, .store: steps.append(step)
+                case .delete, .abandon, .verify, .fetch: steps.append(step)
                 default: break
                 }
                 if isEnd(step) { return steps }
+                let meanwhile = meanwhile
+                meanwhile(&self, step)
+                if case .stored(let ids) = result { files.formUnion(ids) }
                 ledger.finished(result, at: now)
             }
             return steps
@@ -72,22 +89,18 @@ import Testing
         /// - Returns: the body that is fetched next. The fetch is under way then.
         mutating func nextFetch(at milliseconds: UInt64) -> BodyID? {
             let steps = run(at: milliseconds) { step in if case .fetch = step { true } else { false } }
-            guard case .fetch(let body, _, _)? = steps.last else { return nil }
-            return body.id
+            guard case .fetch(let bodies)? = steps.last else { return nil }
+            return bodies.first?.id
         }
     }
 
-    @Test("What is referenced and has no file is fetched, piece by piece")
+    @Test("What is referenced and has no file is fetched")
     func missing() {
         var node = Node()
         node.files = [Self.id(1)]
         node.refer(to: 1...2)
         let steps = node.run(at: 0)
-        #expect(
-            steps == [
-                .fetch(Self.body(2), offset: 0, from: nil), .fetch(Self.body(2), offset: 100, from: NodeID(2)),
-                .store(Self.body(2)),
-            ])
+        #expect(steps == [.fetch([Self.body(2)])])
         #expect(node.files == [Self.id(1), Self.id(2)])
         #expect(node.reports.last == BodyReport(missingCount: 0, missingByteCount: 0, index: LogIndex(5)))
     }
@@ -95,13 +108,23 @@ import Testing
     @Test("A fetch that failed is tried again later, and later each time")
     func retries() {
         var node = Node()
-        node.hasPeers = false
+        node.unavailable = [Self.id(1)]
         node.refer(to: 1...1)
         for (time, count) in [(0, 1), (499, 0), (500, 1), (1_499, 0), (1_500, 1)] as [(UInt64, Int)] {
             let steps = node.run(at: time)
             #expect(steps.count == count, "at \(time)")
         }
         #expect(node.ledger.missingByteCount == 101)
+    }
+
+    @Test("More and more bodies are fetched at once, and fewer after one of them has failed")
+    func concurrentFetches() {
+        var node = Node(missingCountMax: 1_000)
+        node.unavailable = [Self.id(150)]
+        node.refer(to: 1...165)
+        let counts = node.run(at: 0).map { step in if case .fetch(let bodies) = step { bodies.count } else { 0 } }
+        #expect(counts == Array(1...16) + [16, 8, 5])
+        #expect(Array(node.ledger.missing.keys) == [Self.id(150)])
     }
 
     @Test("A full disk is no failure of a body's")
@@ -139,9 +162,10 @@ import Testing
         let next = node.nextFetch(at: 0)
         #expect(next == Self.id(1))
         node.release([Self.id(1), Self.id(2)])
-        node.ledger.finished(.piece(byteCount: 101, from: NodeID(2)), at: Self.at(0))
+        node.files.insert(Self.id(1))
+        node.ledger.finished(.stored([Self.id(1)]), at: Self.at(0))
         let steps = node.run(at: 0)
-        #expect(steps.prefix(2) == [.store(Self.body(1)), .delete([Self.id(1)])])
+        #expect(steps.first == .delete([Self.id(1)]))
         #expect(node.files == [Self.id(3)])
     }
 
@@ -263,18 +287,80 @@ import Testing
         #expect(node.ledger.report.isWhole)
     }
 
-    @Test("More missing bodies than fit are left to the next pass")
-    func overflow() {
+    @Test("More missing bodies than fit are counted in one walk and fetched in another, and the report follows each")
+    func backlog() {
         var node = Node()
-        let count = UInt64(BodyLedgerState.missingCountMax)
-        node.refer(to: 1...count + 1)
-        #expect(node.ledger.report == .unknown)
-        _ = node.nextFetch(at: 0)
-        #expect(node.ledger.missing.count == BodyLedgerState.missingCountMax)
-        node.release((1...count).map(Self.id))
-        node.ledger.finished(.failed, at: Self.at(0))
+        node.install(1...60)
+        node.meanwhile = { node, step in
+            guard case .fetch(let bodies) = step else { return }
+            // A reader asks for one that is counted but not listed.
+            if bodies.contains(Self.body(3)) { node.ledger.addMissing(Self.body(50), isUrgent: true) }
+            let missing = node.references.filter { !node.files.contains($0.key) }
+            #expect(node.ledger.report.missingByteCount == missing.values.reduce(0, +))
+            if missing.count > 10 { #expect(node.ledger.report.missingCount == UInt64(missing.count)) }
+            #expect(node.ledger.missing.count <= 10)
+        }
         _ = node.run(at: 0)
-        #expect(node.files == [Self.id(count + 1)])
-        #expect(node.ledger.report.isWhole)
+        #expect(node.walkCount == 2)
+        #expect(node.files.count == 60)
+        #expect(node.reports.last?.isWhole == true)
+    }
+
+    @Test("Bodies that overflow behind the cursor are fetched before the node calls itself whole, whenever they come")
+    func overflow() {
+        for moment in 1...50 {
+            var node = Node()
+            node.install(31...45)
+            var stepCount = 0
+            node.meanwhile = { node, _ in
+                stepCount += 1
+                if stepCount == moment { node.refer(to: 1...25) }
+                if stepCount >= moment, node.files.count < 40 { #expect(!node.ledger.report.isWhole, "at step \(moment)") }
+            }
+            _ = node.run(at: 0)
+            #expect(node.files.count == 40, "at step \(moment)")
+            #expect(node.ledger.report.isWhole)
+        }
+    }
+
+    @Test("A node fetches and reports although writes never pause, and vouches only for entries that it has checked")
+    func steadyWrites() {
+        var node = Node()
+        node.install(1...5)
+        var last: UInt64 = 5
+        node.meanwhile = { node, _ in
+            last += 1
+            node.files.insert(Self.id(last))
+            node.refer(to: last...last)
+            node.references[Self.id(last)] = nil
+            #expect(node.ledger.report.index < LogIndex(last))
+        }
+        _ = node.run(at: 0) { _ in last == 100 }
+        #expect(node.reports.last?.missingCount(upTo: LogIndex(90)) == 0)
+        #expect(node.files.count == 100)
+    }
+
+    @Test("A routine pass is spread over time, and repairs do not wait for its end")
+    func pacedPass() {
+        var node = Node(pacedCountMax: 2)
+        node.refer(to: 1...6)
+        _ = node.run(at: 0)
+        node.files.subtract([Self.id(1), Self.id(6)])
+        node.files.insert(Self.id(9))
+        let rows: [(time: UInt64, listed: Int, files: Int, orphans: Int)] = [
+            (1_000, 2, 6, 0), (1_999, 2, 6, 0), (2_000, 4, 6, 0), (3_000, 6, 7, 0), (4_000, 6, 7, 0), (7_499, 6, 7, 0),
+            (7_500, 6, 7, 1), (8_500, 8, 7, 1),
+        ]
+        for row in rows {
+            _ = node.run(at: row.time)
+            #expect([node.listedCount, node.files.count, node.ledger.orphanCount] == [row.listed, row.files, row.orphans])
+        }
+        // A new state is compared at once, and so is one with many orphans.
+        node.files.formUnion((100..<1_100).map(Self.id))
+        node.install(1...6)
+        for (time, listedCount) in [(8_500, 6), (9_500, 12)] as [(UInt64, Int)] {
+            _ = node.run(at: time)
+            #expect(node.listedCount == listedCount)
+        }
     }
 }

@@ -94,6 +94,9 @@ struct MembershipTests {
         let node = try cluster.add(Self.newcomer(4, settings: settings))
         node.handle(.bodies(.unknown), at: cluster.now)
         let token = cluster.command(.add(NodeID(4), address: []), on: leader)
+        cluster.run(milliseconds: 500)
+        // What a new node reports while it is still empty.
+        node.handle(.bodies(BodyReport(missingCount: 0, missingByteCount: 0, index: .zero)), at: cluster.now)
         for lacking: UInt64 in [3, 2, 1] {
             cluster.run(milliseconds: 3_000)
             node.handle(

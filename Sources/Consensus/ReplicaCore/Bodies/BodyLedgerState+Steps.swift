@@ -21,14 +21,12 @@ package enum BodyStep: Sendable, Hashable {
     case verify(StoredBody)
     /// Which are the next references behind that one, in the order of their ids? `.references` answers.
     case listReferences(after: BodyID?)
-    /// Which files have no reference? `.orphans` answers.
-    case listOrphans
+    /// Which files have no reference? `.moreFiles` answers for each slice of them but the last, and then `.orphans` for all.
+    case listOrphans(isFirst: Bool)
     /// Put an entry into the log that forbids to refer to them. Applying it deletes them, on all nodes.
     case abandon([BodyID])
-    /// Get the next piece from a peer, from this one if possible. `.piece` answers.
-    case fetch(StoredBody, offset: UInt64, from: NodeID?)
-    /// Make durable what was fetched.
-    case store(StoredBody)
+    /// Copy these from peers at the same time, and make them durable. `.stored` answers.
+    case fetch([StoredBody])
 }
 
 /// What came of a step.
@@ -42,36 +40,46 @@ package enum BodyStepResult: Sendable, Hashable {
     case lengths([UInt64?])
     /// None: there are no more. The state that they were read from contains that entry.
     case references([StoredBody], LogIndex)
+    case moreFiles(examinedCount: Int)
     case orphans([BodyID], isRestoring: Bool)
-    case piece(byteCount: UInt64, from: NodeID)
+    /// The others of the step have failed.
+    case stored([BodyID])
 }
 
-/// The order of the steps, which server and simulator perform one at a time:
-///
-/// ```
-///   look for what was referenced ─► report ─► delete what was discarded ─► verify suspects ─► pass, if one is due ─► fetch, one by one
-/// ```
-///
-/// A pass compares all references with all files. It does not begin before all that can be fetched has been.
+/// The order of the steps, which server and simulator perform one at a time.
 extension BodyLedgerState {
+    /// The duties take turns in this order, so that no amount of work for one keeps the others waiting.
+    enum Duty: Int, CaseIterable, Sendable {
+        case look, pass, refill, report, delete, verify, abandon, fetch
+
+        var next: Duty { Duty(rawValue: rawValue + 1) ?? .look }
+    }
+
     struct Upkeep: Sendable {
         static let retryMillisecondsMin: UInt64 = 500
         static let retryMillisecondsMax: UInt64 = 60_000
         /// While many bodies are fetched their number is told so often.
         static let reportMilliseconds: UInt64 = 500
+        /// Bodies in one fetch: enough to compete with busy clients, and a quarter of the reads that a peer serves at once.
+        static let fetchCountMax = 16
+        /// A fetch of this size takes no further body, because the other duties wait for it.
+        static let fetchByteCountMax: UInt64 = 64 << 20
 
         var underWay: BodyStep?
+        /// Whose turn it is, or was last.
+        var duty = Duty.fetch
         /// What belongs to the step before, the next one last.
         var planned: [BodyStep] = []
         /// What the replica was told last, and when.
         var reported = BodyReport.unknown
         var reportedAt = ClockReading.zero
         var nextPass = ClockReading.zero
-        /// What the state contained when the pass began.
-        var passIndex = LogIndex.zero
+        var pass: Pass?
         /// Orphaned for as long as the grace time.
         var abandoned: [BodyID] = []
         var isFetching = false
+        /// Bodies in the next fetch. It grows with success and halves on failure, so that reads on a slow link do not time out.
+        var fetchCount = 1
         /// The disk was full.
         var nextFetch = ClockReading.zero
     }
@@ -84,88 +92,118 @@ extension BodyLedgerState {
     }
 
     private mutating func chooseStep(at now: ClockReading) -> BodyStep? {
-        let referenced = takeUnchecked()
-        if !referenced.isEmpty { return .findFiles(referenced) }
-        let report = report
-        if report != upkeep.reported,
-            !upkeep.isFetching || now.milliseconds(since: upkeep.reportedAt) >= Upkeep.reportMilliseconds
-        {
+        if isPassDue {
+            isPassDue = false
+            beginPass()
+            // The last report was about another state, so the next turn is the report's.
+            (upkeep.duty, upkeep.isFetching) = (.refill, false)
+        }
+        let wasFetching = upkeep.isFetching
+        for _ in Duty.allCases {
+            upkeep.duty = upkeep.duty.next
+            if let step = step(for: upkeep.duty, at: now) { return step }
+        }
+        upkeep.duty = .fetch
+        // A report may have been put off.
+        return wasFetching ? chooseStep(at: now) : nil
+    }
+
+    private mutating func step(for duty: Duty, at now: ClockReading) -> BodyStep? {
+        switch duty {
+        case .look:
+            let referenced = takeUnchecked()
+            return referenced.isEmpty ? nil : .findFiles(referenced)
+        case .pass: return nextPassStep(at: now)
+        case .refill: return nextRefillStep()
+        case .report:
+            let report = report
+            guard report != upkeep.reported,
+                !upkeep.isFetching || now.milliseconds(since: upkeep.reportedAt) >= Upkeep.reportMilliseconds
+            else { return nil }
             (upkeep.reported, upkeep.reportedAt) = (report, now)
             return .report(report)
-        }
-        if !discarded.isEmpty {
+        case .delete:
             defer { discarded = [] }
-            return .findReferences(discarded, .deletion)
-        }
-        if let id = suspects.popLast() { return .findReferences([id], .verification) }
-        if !upkeep.abandoned.isEmpty {
+            return discarded.isEmpty ? nil : .findReferences(discarded, .deletion)
+        case .verify: return suspects.popLast().map { .findReferences([$0], .verification) }
+        case .abandon:
+            guard !upkeep.abandoned.isEmpty else { return nil }
             let batch = Array(upkeep.abandoned.prefix(settings.abandonCountMax))
             upkeep.abandoned.removeFirst(batch.count)
             return .abandon(batch)
+        case .fetch:
+            // Counting goes first, because the leader sees no progress until it is done.
+            let isCounting = !hasLookedForAll && upkeep.pass != nil
+            let ids = !isCounting && upkeep.nextFetch <= now ? nextFetches(at: now) : []
+            upkeep.isFetching = !ids.isEmpty
+            return ids.isEmpty ? nil : .findReferences(ids, .fetch)
         }
-        // One that finds more than fits would only find it again.
-        if !upkeep.isFetching, isPassDue && missing.count < Self.missingCountMax || upkeep.nextPass <= now {
-            if isPassDue { hasLookedForAll = false }
-            isPassDue = false
-            upkeep.nextPass = now.adding(milliseconds: settings.passMilliseconds)
-            return .listReferences(after: nil)
+    }
+
+    private mutating func nextFetches(at now: ClockReading) -> [BodyID] {
+        var ids: [BodyID] = []
+        var byteCount: UInt64 = 0
+        while ids.count < upkeep.fetchCount, byteCount < Upkeep.fetchByteCountMax, let id = nextFetch(at: now),
+            !ids.contains(id)
+        {
+            ids.append(id)
+            byteCount += missing[id]?.length ?? 0
         }
-        if upkeep.nextFetch <= now, let id = nextFetch(at: now) {
-            upkeep.isFetching = true
-            return .findReferences([id], .fetch)
+        return ids
+    }
+
+    private mutating func fetched(_ stored: [BodyID], of bodies: [StoredBody], at now: ClockReading) {
+        for body in bodies {
+            if stored.contains(body.id) { removeMissing(body.id) } else { fetchFailed(body.id, at: now) }
         }
-        guard upkeep.isFetching else { return nil }
-        upkeep.isFetching = false
-        return chooseStep(at: now)
+        let count = stored.count == bodies.count ? upkeep.fetchCount + 1 : upkeep.fetchCount / 2
+        upkeep.fetchCount = min(max(1, count), Upkeep.fetchCountMax)
+        // The last reference may have gone while they came.
+        if !stored.isEmpty { upkeep.planned = [.findReferences(stored, .deletion)] }
     }
 
     package mutating func finished(_ result: BodyStepResult, at now: ClockReading) {
         guard let step = upkeep.underWay else { preconditionFailure("no step is under way") }
         upkeep.underWay = nil
         switch (step, result) {
-        case (.findFiles, .missing(let bodies)): for body in bodies { addMissing(body) }
+        case (.findFiles, .missing(let bodies)) where upkeep.duty == .refill: for body in bodies { addMissing(body) }
+        case (.findFiles, .missing(let bodies)):
+            let countMax = upkeep.duty == .pass ? walkedCountMax : settings.missingCountMax
+            for body in bodies { countMissing(body, listingUpTo: countMax) }
         case (.listReferences(let last), .references(let bodies, let index)):
-            if last == nil { upkeep.passIndex = index }
-            if let last = bodies.last {
-                upkeep.planned = [.listReferences(after: last.id), .findFiles(bodies)]
-            } else {
-                hasLookedForAll = !isPassDue
-                if hasLookedForAll { self.index = max(self.index, upkeep.passIndex) }
-                upkeep.planned = [.listOrphans]
-            }
+            if !bodies.isEmpty { upkeep.planned = [.findFiles(bodies)] }
+            guard upkeep.duty == .pass else { return refillListed(bodies) }
+            if last == nil { upkeep.pass?.index = index }
+            passListed(bodies, at: now)
         case (.findFiles, _), (.listReferences, _):
             // What is missing is not known before another pass.
             hasLookedForAll = false
-            upkeep.planned = []
-            upkeep.nextPass = min(upkeep.nextPass, now.adding(milliseconds: Upkeep.retryMillisecondsMax))
+            endPass(nextIn: min(settings.passMilliseconds, Upkeep.retryMillisecondsMax), at: now)
+        case (.listOrphans, .moreFiles(let count)): continuePass(with: .listOrphans(isFirst: false), after: count, at: now)
         case (.listOrphans, .orphans(let ids, let isRestoring)):
+            endPass(nextIn: settings.passMilliseconds, at: now)
             let old = foundOrphans(ids, at: now)
             // The next state may refer to them.
             upkeep.abandoned = isRestoring ? [] : old
+        case (.listOrphans, _): endPass(nextIn: settings.passMilliseconds, at: now)
         case (.findReferences(let ids, .deletion), .lengths(let lengths)):
             let gone = zip(ids, lengths).filter { $0.1 == nil }.map(\.0)
             if !gone.isEmpty { upkeep.planned = [.delete(gone)] }
         case (.findReferences(let ids, .verification), .lengths(let lengths)):
             if let length = lengths[0] { upkeep.planned = [.verify(StoredBody(id: ids[0], length: length))] }
         case (.findReferences(let ids, .fetch), .lengths(let lengths)):
-            if let length = lengths[0] {
-                upkeep.planned = [.fetch(StoredBody(id: ids[0], length: length), offset: 0, from: nil)]
-            } else {
-                removeMissing(ids[0])
+            var bodies: [StoredBody] = []
+            for (id, length) in zip(ids, lengths) {
+                if let length { bodies.append(StoredBody(id: id, length: length)) } else { removeMissing(id) }
             }
-        case (.findReferences(let ids, .fetch), _): fetchFailed(ids[0], at: now)
-        case (.fetch(let body, let offset, _), .piece(let byteCount, let peer)):
-            let end = offset + byteCount
-            upkeep.planned = [end < body.length ? .fetch(body, offset: end, from: peer) : .store(body)]
-        case (.fetch(_, 0, _), .noSpace):
+            if !bodies.isEmpty { upkeep.planned = [.fetch(bodies)] }
+        case (.findReferences(let ids, .fetch), _): for id in ids { fetchFailed(id, at: now) }
+        case (.fetch, .noSpace):
             // No failure of that body's: all of them are fetched as soon as there is room.
             upkeep.nextFetch = now.adding(milliseconds: Upkeep.retryMillisecondsMin)
-        case (.store(let body), .done):
-            removeMissing(body.id)
-            // The last reference may have gone while it came.
-            upkeep.planned = [.findReferences([body.id], .deletion)]
-        case (.fetch(let body, _, _), _), (.store(let body), _): fetchFailed(body.id, at: now)
-        case (.report, _), (.findReferences, _), (.delete, _), (.verify, _), (.listOrphans, _), (.abandon, _): break
+        case (.fetch(let bodies), .stored(let ids)): fetched(ids, of: bodies, at: now)
+        case (.fetch(let bodies), _): fetched([], of: bodies, at: now)
+        case (.report, _), (.findReferences, _), (.delete, _), (.verify, _), (.abandon, _): break
         }
     }
 }

@@ -13,7 +13,7 @@ package import Raft
 /// ```
 ///
 /// It is not kept on disk: a pass over the references and the files at each start finds all of it again, and so does one after a snapshot
-/// was installed. Bounded: what does not fit is left to the next pass.
+/// was installed. Bounded: missing bodies that do not fit are only counted, in the `backlog`.
 package struct BodyLedgerState: Sendable {
     package struct MissingBody: Sendable, Hashable {
         package var length: UInt64
@@ -24,18 +24,19 @@ package struct BodyLedgerState: Sendable {
         package var notBefore = ClockReading.zero
     }
 
-    package static let missingCountMax = 100_000
     package static let orphanCountMax = 100_000
 
     let settings: BodyLedgerSettings
     /// Bodies that are referenced, and that this node does not have, or not whole.
     package private(set) var missing: [BodyID: MissingBody] = [:]
-    package private(set) var missingByteCount: UInt64 = 0
+    private var listedByteCount: UInt64 = 0
+    /// Nil if `missing` lists all that are known to be missing.
+    var backlog: Backlog?
     /// The order in which they are fetched, the next one last: those that were due when it was made. What has changed since is skipped.
     private var turns: [BodyID] = []
     /// Those that readers have asked for since; they go first.
     private var urgentTurns: [BodyID] = []
-    /// More is missing than fits, or may be: the next pass must not wait.
+    /// The state is new: a pass begins at once, in place of any that is under way.
     var isPassDue = true
     /// A pass has looked for all that the state referred to at some time since its start or replacement.
     var hasLookedForAll = false
@@ -43,6 +44,8 @@ package struct BodyLedgerState: Sendable {
     var index = LogIndex.zero
     /// Referenced since, and not looked for yet.
     private var unchecked: [StoredBody] = []
+    /// The value of `index` before the first of those was referenced.
+    private var checkedIndex = LogIndex.zero
     /// Bodies that peers are sending, how often, and what happened to them meanwhile.
     private var receptions: [BodyID: (count: Int, referenced: UInt64?, isReleased: Bool)] = [:]
     /// The newest that were released: what peers send of them is on its way yet, slower than the log was.
@@ -59,6 +62,9 @@ package struct BodyLedgerState: Sendable {
     package init(_ settings: BodyLedgerSettings = BodyLedgerSettings()) { self.settings = settings }
 
     package var orphanCount: Int { orphanedSince.count }
+    /// An estimate while there is a backlog, but never zero then.
+    package var missingCount: Int { missing.count + (backlog.map { max(1, $0.count) } ?? 0) }
+    package var missingByteCount: UInt64 { listedByteCount + (backlog?.byteCount ?? 0) }
 
     // MARK: The log
 
@@ -66,15 +72,16 @@ package struct BodyLedgerState: Sendable {
     ///
     /// - Parameter index: all references by entries up to this one were told.
     package mutating func referenced(_ bodies: [StoredBody], upTo index: LogIndex) {
+        if unchecked.isEmpty { checkedIndex = self.index }
         self.index = max(self.index, index)
         for body in bodies {
             orphanedSince[body.id] = nil
             if receptions[body.id] != nil {
                 receptions[body.id]?.referenced = body.length
-            } else if unchecked.count < Self.missingCountMax {
+            } else if unchecked.count < settings.missingCountMax {
                 unchecked.append(body)
             } else {
-                isPassDue = true
+                addToBacklog(body)
             }
         }
     }
@@ -96,7 +103,8 @@ package struct BodyLedgerState: Sendable {
     /// The state was replaced.
     package mutating func stateReplaced() {
         missing = [:]
-        missingByteCount = 0
+        listedByteCount = 0
+        backlog = nil
         unchecked = []
         isPassDue = true
         index = .zero
@@ -118,22 +126,37 @@ package struct BodyLedgerState: Sendable {
             // It was referenced and released while it came in.
             if reception.isReleased { discard([id]) }
         } else if !reception.isReleased, reception.count == 0, let length = reception.referenced {
-            addMissing(StoredBody(id: id, length: length))
+            countMissing(StoredBody(id: id, length: length), listingUpTo: settings.missingCountMax)
         }
     }
 
     // MARK: Missing bodies
 
+    /// Takes note of a body that the backlog does not include yet.
+    mutating func countMissing(_ body: StoredBody, listingUpTo countMax: Int) {
+        guard missing[body.id] == nil else { return }
+        if missing.count < countMax { list(body, isUrgent: false) } else { addToBacklog(body) }
+    }
+
+    private mutating func list(_ body: StoredBody, isUrgent: Bool) {
+        missing[body.id] = MissingBody(length: body.length, isUrgent: isUrgent)
+        listedByteCount += body.length
+        if isUrgent { urgentTurns.append(body.id) }
+    }
+
+    /// - Parameter body: nil for one that is counted already.
+    private mutating func addToBacklog(_ body: StoredBody?) {
+        if backlog == nil { backlog = Backlog() }
+        backlog?.needsLap = true
+        if let body { backlog?.add(body) }
+    }
+
+    /// Has a body fetched. If there is a backlog, the body is assumed to be part of it.
     package mutating func addMissing(_ body: StoredBody, isUrgent: Bool = false) {
         guard let known = missing[body.id] else {
-            guard missing.count < Self.missingCountMax else {
-                isPassDue = true
-                return
-            }
-            missing[body.id] = MissingBody(length: body.length, isUrgent: isUrgent)
-            missingByteCount += body.length
-            if isUrgent { urgentTurns.append(body.id) }
-            return
+            guard missing.count < settings.missingCountMax else { return addToBacklog(nil) }
+            if hasLookedForAll { backlog?.subtract(body) }
+            return list(body, isUrgent: isUrgent)
         }
         guard isUrgent else { return }
         if !known.isUrgent { urgentTurns.append(body.id) }
@@ -143,7 +166,7 @@ package struct BodyLedgerState: Sendable {
 
     mutating func removeMissing(_ id: BodyID) {
         guard let body = missing.removeValue(forKey: id) else { return }
-        missingByteCount -= body.length
+        listedByteCount -= body.length
     }
 
     /// Bodies whose files are to be looked for. Of those that have begun to come in meanwhile the reception decides.
@@ -188,7 +211,7 @@ package struct BodyLedgerState: Sendable {
 
     /// A read has found the file damaged: it is to be verified.
     package mutating func suspect(_ id: BodyID) {
-        if suspects.count < Self.missingCountMax, !suspects.contains(id) { suspects.append(id) }
+        if suspects.count < settings.missingCountMax, !suspects.contains(id) { suspects.append(id) }
     }
 
     /// Nothing will refer to them any more. What is forgotten here, the passes find.
@@ -212,11 +235,11 @@ package struct BodyLedgerState: Sendable {
 
     /// What is known to be missing.
     package var report: BodyReport {
-        guard hasLookedForAll, !isPassDue, unchecked.isEmpty else { return .unknown }
+        guard hasLookedForAll else { return .unknown }
         let coming = receptions.values.compactMap { $0.isReleased ? nil : $0.referenced }
         return BodyReport(
-            missingCount: UInt64(missing.count + coming.count), missingByteCount: missingByteCount + coming.reduce(0, +),
-            index: index)
+            missingCount: UInt64(missingCount + coming.count), missingByteCount: missingByteCount + coming.reduce(0, +),
+            index: unchecked.isEmpty ? index : checkedIndex)
     }
 }
 
@@ -224,6 +247,10 @@ package struct BodyLedgerState: Sendable {
 package struct BodyLedgerSettings: Sendable {
     /// Between two passes over all references and files.
     package var passMilliseconds: UInt64 = 900_000
+    /// References and files that a paced pass looks at in `passMilliseconds`. Ten million bodies take 20 hours.
+    package var pacedCountMax: UInt64 = 250_000
+    /// Missing bodies that are listed in memory, which takes about 15 MB. At least 2.
+    package var missingCountMax = 100_000
     /// For so long an orphaned file is kept: its upload may not be over.
     package var graceMilliseconds: UInt64 = 3_600_000
     /// Bodies that one entry abandons.

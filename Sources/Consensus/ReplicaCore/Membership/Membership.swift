@@ -40,6 +40,9 @@ struct Membership: Sendable {
         recordMove(&local)
     }
 
+    /// The new node has made progress, so its time to catch up starts again.
+    mutating func extendCatchUp(at now: ClockReading) { operation?.since = now }
+
     /// Records the address at which a member was found, so that it holds for nodes with other configurations too.
     private mutating func recordMove(_ local: inout LocalNode) {
         guard operation == nil, local.now.milliseconds(since: lookedForMovesAt) >= local.settings.retryMilliseconds else {
@@ -230,7 +233,8 @@ struct Membership: Sendable {
     /// too slow.
     private mutating func hasBodies(_ node: NodeID, _ operation: MembershipOperation, _ local: LocalNode) -> Bool {
         guard !operation.isForced, let report = local.bodyReport(of: node) else { return operation.isForced }
-        if report.missingCount != nil, report.missingByteCount < operation.missingByteCount {
+        // A node that has no state yet lacks nothing, and could never improve on that.
+        if report.missingCount(upTo: operation.bodiesIndex) != nil, report.missingByteCount < operation.missingByteCount {
             self.operation?.missingByteCount = report.missingByteCount
             self.operation?.since = local.now
         }

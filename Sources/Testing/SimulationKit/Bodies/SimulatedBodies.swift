@@ -34,6 +34,9 @@ enum BodyWork {
     case delete([BodyID])
     /// The keeper has taken a step.
     case kept(BodyStepResult)
+    /// A body that the keeper has fetched becomes durable.
+    case store(StoredBody)
+    case fetchNext
     /// A client asks for a reference to what it has uploaded.
     case refer(SimulatedUpload, holders: [NodeID])
 }
@@ -52,6 +55,9 @@ struct BodyProcess {
     /// The keeper takes a step.
     var isKeeping = false
     var fetch: SimulatedFetch?
+    /// The other bodies of the keeper's fetch, which the simulator copies one after the other.
+    var unfetched: [StoredBody] = []
+    var fetched: [BodyID] = []
     /// They have left a read without an answer, and said nothing since.
     var silentPeers: Set<NodeID> = []
     /// The newest bodies that this start has numbered, and streams and requests.
@@ -128,6 +134,8 @@ struct BodyTimes {
         upload.windowByteCount = Int(Self.pieceByteCount) * random.next(in: 1...3)
         upload.patienceMilliseconds = random.pick([0, 100])
         upload.stallMilliseconds = 400
+        ledger.missingCountMax = random.pick([4, 1_000])
+        ledger.pacedCountMax = 200
     }
 }
 

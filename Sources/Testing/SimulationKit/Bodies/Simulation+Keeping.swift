@@ -22,6 +22,13 @@ extension Simulation {
         case .kept(let result):
             process.bodies?.ledger.finished(result, at: node.clockReading(at: now))
             try takeStep(node, process)
+        case .store(let body):
+            put(body, node)
+            statistics.fetchCount += 1
+            process.bodies?.fetched.append(body.id)
+            schedule(
+                .body(.fetchNext), on: node, after: diskDelay(node, 20...1_000) + (isHealing ? 0 : bodyTimes.repair) * 1_000)
+        case .fetchNext: fetchNext(node, process)
         case .refer(let upload, let holders):
             workload.clients[upload.client] = .idle
             let body = StoredBody(id: upload.upload.id, length: upload.length)
@@ -53,8 +60,8 @@ extension Simulation {
     }
 
     /// The result of a step is there after a while.
-    private func end(_ result: BodyStepResult, _ node: SimulatedNode, pause: UInt64 = 0) {
-        schedule(.body(.kept(result)), on: node, after: diskDelay(node, 20...1_000) + pause * 1_000)
+    private func end(_ result: BodyStepResult, _ node: SimulatedNode) {
+        schedule(.body(.kept(result)), on: node, after: diskDelay(node, 20...1_000))
     }
 
     /// - Returns: nil: the end of the step is told later.
@@ -71,7 +78,8 @@ extension Simulation {
         case .listReferences(let last):
             let bodies = try references(on: node).filter { body in last.map { body.id > $0 } ?? true }
             return .references(Array(bodies.prefix(8)), process.machine.appliedIndex)
-        case .listOrphans:
+        case .listOrphans(let isFirst):
+            if isFirst { return .moreFiles(examinedCount: node.bodies.count) }
             let files = node.bodies.keys.sorted()
             // The scrub has been round, too.
             for id in files where node.bodies[id]?.isDamaged == true { process.bodies?.ledger.suspect(id) }
@@ -80,17 +88,11 @@ extension Simulation {
             statistics.abandonCount += ids.count
             write(.abandon(ids), workload.clients.count + Self.keeperClient + node.number, node)
             return nil
-        case .fetch(let body, let offset, let peer):
-            if offset == 0, node.isDiskFull { return .noSpace }
-            let peers = process.replica.local.core.configuration.members.filter { $0 != node.id }.shuffled(using: &bodyRandom)
-            let asked = peers.asked(first: peer, last: process.bodies?.silentPeers ?? [])
-            process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
-            askNext(node, process)
-            return nil
-        case .store(let body):
-            put(body, node)
-            statistics.fetchCount += 1
-            end(.done, node, pause: isHealing ? 0 : bodyTimes.repair)
+        case .fetch(let bodies):
+            if node.isDiskFull { return .noSpace }
+            process.bodies?.unfetched = bodies
+            process.bodies?.fetched = []
+            fetchNext(node, process)
             return nil
         }
         return .done
@@ -104,6 +106,20 @@ extension Simulation {
 
     // MARK: Fetching
 
+    private func fetchNext(_ node: SimulatedNode, _ process: NodeProcess) {
+        guard let body = process.bodies?.unfetched.popLast() else { return end(.stored(process.bodies?.fetched ?? []), node) }
+        fetchPiece(of: body, at: 0, from: nil, node, process)
+    }
+
+    private func fetchPiece(
+        of body: StoredBody, at offset: UInt64, from peer: NodeID?, _ node: SimulatedNode, _ process: NodeProcess
+    ) {
+        let peers = process.replica.local.core.configuration.members.filter { $0 != node.id }.shuffled(using: &bodyRandom)
+        let asked = peers.asked(first: peer, last: process.bodies?.silentPeers ?? [])
+        process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
+        askNext(node, process)
+    }
+
     private func askNext(_ node: SimulatedNode, _ process: NodeProcess) {
         while var fetch = process.bodies?.fetch, !fetch.peers.isEmpty, let number = process.bodies?.nextNumber() {
             let peer = fetch.peers.removeFirst()
@@ -115,7 +131,7 @@ extension Simulation {
             }
         }
         process.bodies?.fetch = nil
-        end(.failed, node)
+        fetchNext(node, process)
     }
 
     func fetchFailed(_ request: UInt64, _ node: SimulatedNode, _ process: NodeProcess) {
@@ -123,8 +139,10 @@ extension Simulation {
     }
 
     func fetched(_ answer: BodyBytes, _ node: SimulatedNode, _ process: NodeProcess) {
-        guard let request = process.bodies?.fetch?.request, request.number == answer.request else { return }
+        guard let fetch = process.bodies?.fetch, let request = fetch.request, request.number == answer.request else { return }
+        let offset = fetch.offset + UInt64(answer.bytes.readableBytes)
+        if offset < fetch.body.length { return fetchPiece(of: fetch.body, at: offset, from: request.peer, node, process) }
         process.bodies?.fetch = nil
-        end(.piece(byteCount: UInt64(answer.bytes.readableBytes), from: request.peer), node)
+        schedule(.body(.store(fetch.body)), on: node, after: diskDelay(node, 20...1_000))
     }
 }
