@@ -4,8 +4,9 @@ package struct LogSettings: Sendable {
     package var segmentByteCount = 64 << 20
     /// How many segments are made ahead of use, so that a full disk is known before the log needs it.
     package var reserveCountMin = 2
-    /// How many released segments are kept for reuse; more are deleted.
-    package var reserveCountMax = 4
+    /// How many released segments are kept for reuse; more are deleted. A busy log grows by a gibibyte between two snapshots,
+    /// and each segment of that which is not reused is written twice, first with zeros.
+    package var reserveCountMax = 18
     /// This much of the log stays behind a snapshot, for followers that are a little behind.
     package var retainedByteCountMin: UInt64 = 64 << 20
     /// Recovery reads so many of the newest entries, for the cache of the Raft core. The log itself keeps none in memory.
