@@ -385,6 +385,21 @@ def test_the_scrub_goes_on_where_it_stopped(own_cluster):
     assert status(node)["damaged_blocks"] == 0, "the first body is not read again in this round"
 
 
+def test_the_scrub_does_not_chase_new_bodies(own_cluster):
+    node = own_cluster(1, replication={"bodies": settings(scrub_period=3600)}).start().nodes[0]
+    make_bucket(node)
+    # This body keeps the next round going for four seconds, until the new start has written one of its own.
+    assert put(node, f"/{BUCKET}/old", bytes(4 * MIB)).status == 200
+    assert node.stop() == 0
+    node.start()
+    wait_until(node.is_ready, 30, "it serves")
+    assert put(node, f"/{BUCKET}/first", bytes(3 * MIB)).status == 200
+    wait_until(lambda: (status(node).get("scrub") or {}).get("verified_bytes"), 30, lambda: status(node))
+    assert put(node, f"/{BUCKET}/second", bytes(MIB)).status == 200
+    wait_until(lambda: len(set(status(node)["scrub"].values())) == 1, 30, "the round ends")
+    assert status(node)["scrub"]["verified_bytes"] <= 7 * MIB
+
+
 # Disks that are lost or full.
 
 

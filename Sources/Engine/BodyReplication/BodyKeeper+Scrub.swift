@@ -41,15 +41,24 @@ extension BodyKeeper {
     private func finishRound(_ position: inout ScrubPosition, _ period: UInt64) async throws {
         var pacer = Self.pacer(for: position.totalByteCount, in: period)
         var savedAt = BootClock.now
+        var originEnd: BodyID?
         while case let batch = try await references(after: position.last).bodies, !batch.isEmpty {
             for body in batch {
+                if originEnd?.origin != body.id.origin { originEnd = try await lastReference(from: body.id) }
+                // Newer bodies wait for the next round, or a busy origin would keep the scrub from reaching the others.
+                if let originEnd, body.id > originEnd {
+                    position.last = BodyID(origin: originEnd.origin, sequence: .max)
+                    break
+                }
                 // A round has begun, or has outgrown its total and might never end at the old rate.
                 if position.verifiedByteCount + body.length > position.totalByteCount {
                     position.totalByteCount = try await position.verifiedByteCount + body.length + byteCount(after: body.id)
                     pacer = Self.pacer(for: position.totalByteCount, in: period)
                 }
                 scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(position) }
-                if !ledger.withState({ $0.missing[body.id] != nil }) { await verify(body, &pacer) }
+                if !ledger.withState({ $0.missing[body.id] != nil }), await !verify(body, &pacer) {
+                    ledger.withState { $0.suspectLoss(of: body) }
+                }
                 try Task.checkCancellation()
                 position.last = body.id
                 position.verifiedByteCount += body.length

@@ -34,7 +34,7 @@ extension BodyKeeper {
             case .delete(let ids): lifetimes.release(ids)
             case .verify(let body):
                 var pacer = Pacer(bytesPerSecond: nil)
-                await verify(body, &pacer)
+                guard await verify(body, &pacer) else { return .missing([body]) }
             case .listReferences(let last):
                 let (bodies, index) = try await references(after: last)
                 return .references(bodies, index)
@@ -80,6 +80,17 @@ extension BodyKeeper {
                 try cursor.next()
             }
             return (bodies, LogIndex(view.applied.index))
+        }
+    }
+
+    /// The newest referenced body with the same origin as this one.
+    func lastReference(from id: BodyID) async throws -> BodyID {
+        try await reading { view in
+            let end = KeySchema.body(BodyID(origin: id.origin, sequence: .max))
+            let cursor = try view.snapshot.makeCursor(in: KeySchema.bodies, from: KeySchema.body(id), to: end, tier: .all)
+            try cursor.seekToLast()
+            guard cursor.isValid else { return id }
+            return cursor.withKey { KeySchema.bodyID(in: $0) } ?? id
         }
     }
 

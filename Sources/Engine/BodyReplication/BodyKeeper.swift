@@ -92,9 +92,13 @@ package final class BodyKeeper: BodyFallback {
             let end = (damagedBlock + 1) * UInt64(BodyFormat.blockByteCount)
             count = Int(min(UInt64(count), end - start))
         }
+        func refetch(isUrgent: Bool) {
+            if case .missing = error { return ledger.addMissing(body, isUrgent: isUrgent) }
+            ledger.addDamaged(body, isUrgent: isUrgent)
+        }
         if damagedBlock == nil {
             // Before the peers are asked: the whole body may have come when they answer.
-            ledger.addMissing(body, isUrgent: true)
+            refetch(isUrgent: true)
         } else {
             counts.withLock { $0.damagedBlocks += 1 }
         }
@@ -103,7 +107,7 @@ package final class BodyKeeper: BodyFallback {
             answer = try await exchange.fetch(body.id, at: start, byteCount: count).bytes
             guard answer.length == body.length else { throw .damaged }
         } catch let failure {
-            ledger.addMissing(body, isUrgent: false)
+            refetch(isUrgent: false)
             // A reader's view may be older than the deletion on every other node.
             if case .missing = error, failure == .missing || failure == .unreachable {
                 throw EngineError(.unavailable, "no node currently has the body \(body.id)")
@@ -135,19 +139,19 @@ package final class BodyKeeper: BodyFallback {
             logger.warning(
                 "a damaged block cannot be repaired; fetching the whole body again",
                 metadata: ["body": "\(body.id)", "block": "\(block)", "error": "\(error)"])
-            ledger.addMissing(body, isUrgent: true)
+            ledger.addDamaged(body, isUrgent: true)
         }
     }
 
     // MARK: Verifying
 
-    /// Reads all of a body and repairs what is damaged, or has the body fetched anew.
-    func verify(_ body: StoredBody, _ pacer: inout Pacer) async {
+    /// Reads all of a body and repairs what is damaged, or has the body fetched anew. - Returns: false if it has no file.
+    func verify(_ body: StoredBody, _ pacer: inout Pacer) async -> Bool {
         var offset: UInt64 = 0
         do throws(ObjectDataStoreError) {
             let reader = try await store.openReader(body)
             while offset < body.length {
-                if Task.isCancelled { return }
+                if Task.isCancelled { return true }
                 do throws(ObjectDataStoreError) {
                     let bytes = try await reader.read(at: offset, maxByteCount: BodyMessage.readByteCountMax)
                     offset += UInt64(bytes.readableBytes)
@@ -160,8 +164,8 @@ package final class BodyKeeper: BodyFallback {
                     let start = block * UInt64(BodyFormat.blockByteCount)
                     let count = Int(min(UInt64(BodyFormat.blockByteCount), body.length - start))
                     guard let answer = try? await exchange.fetch(body.id, at: start, byteCount: count).bytes else {
-                        ledger.addMissing(body, isUrgent: false)
-                        return
+                        ledger.addDamaged(body, isUrgent: false)
+                        return true
                     }
                     await repair(body, block: block, from: answer)
                     // Each damaged block is met once: those before it are well, and it is, or the whole body comes anew.
@@ -170,10 +174,12 @@ package final class BodyKeeper: BodyFallback {
             }
         } catch {
             switch error {
-            case .missing, .damaged, .failed: ledger.addMissing(body, isUrgent: false)
+            case .missing: return false
+            case .damaged, .failed: ledger.addDamaged(body, isUrgent: false)
             case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: break
             }
         }
+        return true
     }
 }
 

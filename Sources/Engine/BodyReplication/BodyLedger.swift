@@ -46,6 +46,11 @@ package final class BodyLedger: Sendable {
         wakeUp()
     }
 
+    func addDamaged(_ body: StoredBody, isUrgent: Bool) {
+        withState { $0.addDamaged(body, isUrgent: isUrgent) }
+        wakeUp()
+    }
+
     /// After the publication of what the log has changed up to that entry.
     package func applied(referenced: [StoredBody], released: [BodyID], upTo index: LogIndex) {
         withState { state in

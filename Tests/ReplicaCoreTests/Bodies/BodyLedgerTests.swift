@@ -70,7 +70,8 @@ import Testing
                 case .listOrphans:
                     result = .orphans(files.filter { references[$0] == nil }.sorted(), isRestoring: isRestoring)
                 case .delete(let ids): files.subtract(ids)
-                case .abandon, .verify: break
+                case .abandon: break
+                case .verify(let body): if !files.contains(body.id) { result = .missing([body]) }
                 case .fetch(let bodies): result = .stored(bodies.map(\.id).filter { !unavailable.contains($0) })
                 }
                 switch step {
@@ -340,20 +341,19 @@ import Testing
         #expect(node.files.count == 100)
     }
 
-    @Test("A routine pass is spread over time, and repairs do not wait for its end")
+    @Test("A routine pass is spread over time")
     func pacedPass() {
         var node = Node(pacedCountMax: 2)
         node.refer(to: 1...6)
         _ = node.run(at: 0)
-        node.files.subtract([Self.id(1), Self.id(6)])
         node.files.insert(Self.id(9))
-        let rows: [(time: UInt64, listed: Int, files: Int, orphans: Int)] = [
-            (1_000, 2, 6, 0), (1_999, 2, 6, 0), (2_000, 4, 6, 0), (3_000, 6, 7, 0), (4_000, 6, 7, 0), (7_499, 6, 7, 0),
-            (7_500, 6, 7, 1), (8_500, 8, 7, 1),
+        let rows: [(time: UInt64, listed: Int, orphans: Int)] = [
+            (1_000, 2, 0), (1_999, 2, 0), (2_000, 4, 0), (3_000, 6, 0), (4_000, 6, 0), (7_499, 6, 0), (7_500, 6, 1),
+            (8_500, 8, 1),
         ]
         for row in rows {
             _ = node.run(at: row.time)
-            #expect([node.listedCount, node.files.count, node.ledger.orphanCount] == [row.listed, row.files, row.orphans])
+            #expect([node.listedCount, node.ledger.orphanCount] == [row.listed, row.orphans])
         }
         // A new state is compared at once, and so is one with many orphans.
         node.files.formUnion((100..<1_100).map(Self.id))

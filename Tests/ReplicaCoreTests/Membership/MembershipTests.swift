@@ -112,6 +112,32 @@ struct MembershipTests {
         #expect(leader.replica?.local.core.configuration.voters.count == 4)
     }
 
+    @Test("A learner needs the bodies that were written during its join, and applying those entries is progress")
+    func bodiesWrittenMeanwhile() throws {
+        var settings = TestCluster.settings
+        settings.membership.catchUpMilliseconds = 4_000
+        let cluster = try TestCluster.ready(3, settings: settings)
+        let leader = try #require(cluster.leader)
+        let node = try cluster.add(Self.newcomer(4, settings: settings))
+        node.handle(.bodies(.unknown), at: cluster.now)
+        node.holdsUnpacking = true
+        let token = cluster.command(.add(NodeID(4), address: []), on: leader)
+        try cluster.run { node.replica?.receivedShare == 1 }
+        let begin = try #require(leader.replica?.local.core.commit)
+        for number in 0..<5 { try cluster.putAndWait("k\(number)", 1, on: leader) }
+        node.releaseUnpacking(at: cluster.now)
+        cluster.run(milliseconds: 500)
+        let end = try #require(leader.replica?.local.core.commit)
+        for index in [begin, begin + 1, begin + 2, end] {
+            #expect(Self.outcome(cluster, token) == nil)
+            // Later writes do not move the goal.
+            try cluster.putAndWait("later", 1, on: leader)
+            node.handle(.bodies(BodyReport(missingCount: 0, missingByteCount: 0, index: index)), at: cluster.now)
+            cluster.run(milliseconds: 2_500)
+        }
+        #expect(Self.outcome(cluster, token) == .done)
+    }
+
     @Test("A node is removed only when a quorum of the others has every body, unless that is forced")
     func removedThoughNeeded() throws {
         let cluster = try TestCluster.ready(3)
@@ -187,10 +213,11 @@ struct MembershipTests {
         let (old, poor) = (cluster.followers[0], cluster.followers[1])
         let node = try cluster.add(Self.newcomer(4))
         poor.handle(.bodies(report(lacking: 1)), at: cluster.now)
-        let commit = try #require(leader.replica?.local.core.commit)
         node.handle(.bodies(.unknown), at: cluster.now)
         _ = cluster.command(.replace(old.node, with: NodeID(4), address: []), on: leader)
         try cluster.run { node.installCount == 1 }
+        cluster.run(milliseconds: 500)
+        let commit = try #require(leader.replica?.local.core.commit)
         node.handle(.bodies(report(lacking: 0, upTo: commit)), at: cluster.now)
         cluster.run(milliseconds: 3_000)
         #expect(leader.replica?.local.core.configuration.isJoint == true)

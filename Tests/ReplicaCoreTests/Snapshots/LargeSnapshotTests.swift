@@ -121,6 +121,37 @@ struct LargeSnapshotTests {
         try joining.expectJoined()
     }
 
+    @Test("The log that is left from an abandoned attempt does not count against the next one")
+    func retries() throws {
+        let joining = try Joining {
+            ($0.snapshots.keptForFollowersByteCountMax, $0.membership.catchUpMilliseconds) = (20_000, 60_000)
+        }
+        let (cluster, leader) = (joining.cluster, joining.leader)
+        try joining.awaitUnpacking()
+        for count in [1000, 30] {
+            let base = joining.base
+            for _ in 0..<count { _ = cluster.propose(TestOperations.bytes(TestOperations.setUp[0]), on: leader) }
+            try joining.write(5)
+            leader.handle(.logSpace(spareByteCount: 1000), at: cluster.now)
+            let abandoned = leader.notes.filter { if case .catchUpAbandoned = $0 { true } else { false } }
+            #expect(abandoned.count == 1)
+            #expect(joining.base != base)
+            joining.node.crash()
+            try joining.node.begin(at: cluster.now)
+            try joining.awaitUnpacking()
+        }
+        joining.node.releaseUnpacking(at: cluster.now)
+        try joining.expectJoined()
+    }
+
+    @Test("Reusable segments count as spare, and are given back before large bodies are refused")
+    func space() {
+        let tight = LogSpace(free: 250, reusable: 1000, reserved: 100)
+        #expect(tight.isTight && tight.spareByteCount == 1050)
+        #expect(LogSpace(free: 50, reusable: 100, reserved: 100).spareByteCount == 0)
+        #expect(!LogSpace(free: .max, reusable: 1000, reserved: 100).isTight)
+    }
+
     @Test("Entries that are not applied yet do not make a snapshot urgent")
     func backlog() throws {
         var settings = TestCluster.settings

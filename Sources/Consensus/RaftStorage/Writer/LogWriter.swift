@@ -132,6 +132,14 @@ package final class LogWriter: Sendable {
     /// Keeps the entries behind an index, for a follower that needs them; nil keeps none in particular.
     package func setRetentionFloor(_ floor: LogIndex?) { log.withLock { $0.retentionFloor = floor } }
 
+    /// The bytes in reserve segments that a frugal log would give back.
+    package var reusableByteCount: UInt64 {
+        log.withLock { log in
+            let count = max(0, log.reserveCount - log.settings.reserveCountMin)
+            return UInt64(count * log.settings.segmentByteCount)
+        }
+    }
+
     /// See `SegmentedLog.isFrugal`. - Returns: whether a snapshot could free segments, because several are in use.
     package func setFrugal(_ isFrugal: Bool) -> Bool {
         let (isWanted, segmentCount) = log.withLock { log in

@@ -8,6 +8,7 @@ package enum BodyStep: Sendable, Hashable {
         case deletion
         case verification
         case fetch
+        case loss
     }
 
     /// Tell the replica what is missing.
@@ -17,7 +18,7 @@ package enum BodyStep: Sendable, Hashable {
     /// How long is each by the reference of the newest state? `.lengths` answers.
     case findReferences([BodyID], Purpose)
     case delete([BodyID])
-    /// Read the whole file, and repair what is damaged.
+    /// Read the whole file, and repair what is damaged. `.missing` answers if there is no file.
     case verify(StoredBody)
     /// Which are the next references behind that one, in the order of their ids? `.references` answers.
     case listReferences(after: BodyID?)
@@ -75,6 +76,8 @@ extension BodyLedgerState {
         var reportedAt = ClockReading.zero
         var nextPass = ClockReading.zero
         var pass: Pass?
+        /// Of the bodies that are being looked for, those that should have a file.
+        var expected: Set<BodyID> = []
         /// Orphaned for as long as the grace time.
         var abandoned: [BodyID] = []
         var isFetching = false
@@ -170,10 +173,16 @@ extension BodyLedgerState {
         case (.findFiles, .missing(let bodies)):
             let countMax = upkeep.duty == .pass ? walkedCountMax : settings.missingCountMax
             for body in bodies { countMissing(body, listingUpTo: countMax) }
+            if upkeep.duty == .pass { checkForLoss(among: bodies) }
+        case (.verify, .missing(let bodies)):
+            for body in bodies { addMissing(body) }
+            checkForLoss(among: bodies)
+        case (.findReferences(let ids, .loss), .lengths(let lengths)): confirmLoss(of: ids, lengths: lengths)
         case (.listReferences(let last), .references(let bodies, let index)):
             if !bodies.isEmpty { upkeep.planned = [.findFiles(bodies)] }
             guard upkeep.duty == .pass else { return refillListed(bodies) }
             if last == nil { upkeep.pass?.index = index }
+            expectFiles(bodies.map(\.id))
             passListed(bodies, at: now)
         case (.findFiles, _), (.listReferences, _):
             // What is missing is not known before another pass.
@@ -190,6 +199,7 @@ extension BodyLedgerState {
             let gone = zip(ids, lengths).filter { $0.1 == nil }.map(\.0)
             if !gone.isEmpty { upkeep.planned = [.delete(gone)] }
         case (.findReferences(let ids, .verification), .lengths(let lengths)):
+            expectFiles(ids)
             if let length = lengths[0] { upkeep.planned = [.verify(StoredBody(id: ids[0], length: length))] }
         case (.findReferences(let ids, .fetch), .lengths(let lengths)):
             var bodies: [StoredBody] = []

@@ -19,6 +19,8 @@ package struct BodyLedgerState: Sendable {
         package var length: UInt64
         /// A reader waits for it.
         package var isUrgent: Bool
+        /// It has a file, so the backlog would not find it again.
+        var isDamaged = false
         /// Fetches that have failed.
         package var failureCount = 0
         package var notBefore = ClockReading.zero
@@ -36,18 +38,18 @@ package struct BodyLedgerState: Sendable {
     private var turns: [BodyID] = []
     /// Those that readers have asked for since; they go first.
     private var urgentTurns: [BodyID] = []
-    /// The state is new: a pass begins at once, in place of any that is under way.
+    /// The state is new, or a file was lost: a pass begins at once, in place of any that is under way.
     var isPassDue = true
     /// A pass has looked for all that the state referred to at some time since its start or replacement.
     var hasLookedForAll = false
     /// All references by entries up to this one are known.
     var index = LogIndex.zero
     /// Referenced since, and not looked for yet.
-    private var unchecked: [StoredBody] = []
+    private(set) var unchecked: [StoredBody] = []
     /// The value of `index` before the first of those was referenced.
     private var checkedIndex = LogIndex.zero
     /// Bodies that peers are sending, how often, and what happened to them meanwhile.
-    private var receptions: [BodyID: (count: Int, referenced: UInt64?, isReleased: Bool)] = [:]
+    private(set) var receptions: [BodyID: (count: Int, referenced: UInt64?, isReleased: Bool)] = [:]
     /// The newest that were released: what peers send of them is on its way yet, slower than the log was.
     private var releasedLately = RecentBodies()
     /// Files without a reference, and since when that is known.
@@ -76,6 +78,8 @@ package struct BodyLedgerState: Sendable {
         self.index = max(self.index, index)
         for body in bodies {
             orphanedSince[body.id] = nil
+            // A view shows a reference before the ledger is told of it.
+            upkeep.expected.remove(body.id)
             if receptions[body.id] != nil {
                 receptions[body.id]?.referenced = body.length
             } else if unchecked.count < settings.missingCountMax {
@@ -164,6 +168,13 @@ package struct BodyLedgerState: Sendable {
         missing[body.id]?.notBefore = .zero
     }
 
+    /// Has a body fetched again. The list has extra room for these, because the backlog finds only bodies without a file.
+    package mutating func addDamaged(_ body: StoredBody, isUrgent: Bool = false) {
+        if missing[body.id] == nil, missing.count < 2 * settings.missingCountMax { list(body, isUrgent: isUrgent) }
+        addMissing(body, isUrgent: isUrgent)
+        missing[body.id]?.isDamaged = true
+    }
+
     mutating func removeMissing(_ id: BodyID) {
         guard let body = missing.removeValue(forKey: id) else { return }
         listedByteCount -= body.length
@@ -205,6 +216,11 @@ package struct BodyLedgerState: Sendable {
         body.failureCount += 1
         body.notBefore = now.adding(milliseconds: delay)
         missing[id] = body
+        // Bodies that no peer has must not keep the rest of the backlog out of the list.
+        if delay == Upkeep.retryMillisecondsMax, !body.isDamaged, backlog != nil, missing.count >= walkedCountMax {
+            removeMissing(id)
+            addToBacklog(StoredBody(id: id, length: body.length))
+        }
     }
 
     // MARK: Files

@@ -188,10 +188,9 @@ struct Membership: Sendable {
         let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
         let needed = last.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
         let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
-        if progress.isActive, progress.state == .replicate, gap <= policy.gapCountMax, isNearlyThere,
-            hasBodies(node, operation, local)
-        {
-            return nil
+        if progress.isActive, progress.state == .replicate, gap <= policy.gapCountMax, isNearlyThere {
+            self.operation?.logCaughtUp(on: node, local)
+            if let updated = self.operation, hasBodies(node, updated, local) { return nil }
         }
         let elapsed = local.now.milliseconds(since: operation.since)
         let refusal: CommandRefusal

@@ -40,7 +40,10 @@ struct MembershipOperation: Sendable {
     /// Since when too few voters have seemed alive, at every look.
     var quorumMissedAt: ClockReading?
     /// A node that is counted on must say of all bodies that entries up to this one name that it has them.
-    let bodiesIndex: LogIndex
+    private(set) var bodiesIndex: LogIndex
+    private var hasLogCaughtUp = false
+    /// How far towards `bodiesIndex` the new node's reports have come.
+    private var reportedIndex = LogIndex.zero
     /// The end of the log when it began.
     let lastIndex: LogIndex
     /// The least that the new node has lacked of the bodies.
@@ -85,6 +88,13 @@ struct MembershipOperation: Sendable {
         since = local.now
         bodiesIndex = local.core.commit
         lastIndex = local.core.lastIndex
+    }
+
+    /// The new node has stored nearly all of the log, but it learns of the bodies in it only as it applies the entries.
+    mutating func logCaughtUp(on node: NodeID, _ local: LocalNode) {
+        if !hasLogCaughtUp { (hasLogCaughtUp, bodiesIndex) = (true, local.core.commit) }
+        let index = min(local.bodyReport(of: node)?.index ?? .zero, bodiesIndex)
+        if index > reportedIndex { (reportedIndex, since) = (index, local.now) }
     }
 
     /// The caller does not look at this node's role first: it may have been the leader for an instant only.

@@ -12,13 +12,23 @@ struct LogHolds: Sendable {
 
     private var holds: [Hold] = []
 
-    var nodes: [NodeID] { holds.map(\.node) }
     /// The entries after this one are held; nil if none are.
     var floor: LogIndex? { holds.lazy.map(\.index).min() }
 
     mutating func begin(for node: NodeID, after index: LogIndex, at now: ClockReading) {
-        holds.removeAll { $0.node == node }
+        end(for: node)
         holds.append(Hold(node: node, index: index, advancedAt: now))
+    }
+
+    mutating func end(for node: NodeID) { holds.removeAll { $0.node == node } }
+
+    /// The holds, and the snapshots that the core has asked for, which may not have been offered yet.
+    func needs(of core: RaftCore) -> [(node: NodeID, index: LogIndex)] {
+        var needs = holds.map { (node: $0.node, index: $0.index) }
+        for peer in core.peers {
+            if let index = peer.pendingSnapshot { needs.append((peer.node, index)) }
+        }
+        return needs
     }
 
     /// Moves each hold along with its follower, and ends it if the follower has caught up, stalled or left.

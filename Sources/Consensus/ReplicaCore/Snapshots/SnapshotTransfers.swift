@@ -56,10 +56,14 @@ struct SnapshotTransfers: Sendable {
 
     mutating func begin(_ offer: SnapshotOffer, to node: NodeID, isRebuild: Bool, at now: ClockReading) {
         transfers.removeAll { $0.node == node }
-        broken.removeAll { $0.node == node }
-        arriving.removeAll { $0.node == node }
+        forgetEnded(to: node)
         waiting.removeAll { $0 == node }
         transfers.append(Transfer(node: node, offer: offer, isRebuild: isRebuild, heardAt: now, offeredAt: now))
+    }
+
+    mutating func forgetEnded(to node: NodeID) {
+        broken.removeAll { $0.node == node }
+        arriving.removeAll { $0.node == node }
     }
 
     mutating func wait(_ node: NodeID) {

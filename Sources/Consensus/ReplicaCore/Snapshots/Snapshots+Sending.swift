@@ -117,6 +117,16 @@ extension Snapshots {
         }
     }
 
+    /// Ends a transfer so that it cannot be resumed.
+    mutating func cancelTransfer(to follower: NodeID, _ local: inout LocalNode) {
+        transfers.forgetEnded(to: follower)
+        logHolds.end(for: follower)
+        // It may still be waiting for its turn.
+        local.core.reportSnapshot(follower, isReceived: false)
+        endTransfer(to: follower, isReceived: false, &local)
+        release(&local)
+    }
+
     /// Ends all transfers. The core asks again for those that are still needed.
     mutating func cancelTransfers(_ local: inout LocalNode) {
         for follower in transfers.transfers.map(\.node) + transfers.waiting {

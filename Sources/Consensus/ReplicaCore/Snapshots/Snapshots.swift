@@ -197,18 +197,24 @@ struct Snapshots: Sendable {
         return .install(reception.id, append)
     }
 
-    /// Makes followers start over if the log that is kept for them has outgrown the snapshot, or the space that is left.
+    /// Makes the slowest followers start over if the log that is kept for them has outgrown the snapshot, or the space that is left.
     mutating func limitLog(spareByteCount: UInt64, _ local: inout LocalNode) {
-        guard local.isLeader, let newest, let floor = logHolds.floor, isCompactionDue || floor < newest.id.index else { return }
+        guard local.isLeader, let newest else { return }
+        let needs = logHolds.needs(of: local.core)
+        guard let floor = needs.map(\.index).min(), isCompactionDue || floor < newest.id.index else { return }
         let policy = local.settings.snapshots
-        let byteCount = logSizes.byteCount(behind: transfers.needLog ? local.core.baseIndex : floor)
-        let limit = min(spareByteCount, newest.byteCount + policy.heldExtraByteCountMax)
-        guard byteCount > max(limit, policy.keptForFollowersByteCountMax) else { return }
-        local.effects.append(
-            .note(.catchUpAbandoned(logHolds.nodes, logByteCount: byteCount, isShortOfSpace: limit == spareByteCount)))
-        cancelTransfers(&local)
-        isCompactionDue = true
-        compactIfPossible(&local)
+        let sizeLimit = newest.byteCount + policy.heldExtraByteCountMax
+        let total = logSizes.byteCount(behind: local.core.baseIndex)
+        guard total > max(min(spareByteCount, sizeLimit), policy.keptForFollowersByteCountMax) else { return }
+        // The entries before the oldest hold can go even during a transfer, so their space is spare too.
+        let byteCount = logSizes.byteCount(behind: floor)
+        let limit = min(min(spareByteCount, sizeLimit) + total - byteCount, sizeLimit)
+        if byteCount > max(limit, policy.keptForFollowersByteCountMax) {
+            let nodes = Set(needs.filter { $0.index == floor }.map(\.node)).sorted()
+            local.effects.append(.note(.catchUpAbandoned(nodes, logByteCount: byteCount, isShortOfSpace: limit < sizeLimit)))
+            for node in nodes { cancelTransfer(to: node, &local) }
+        }
+        compact(behind: newest, upTo: logHolds.needs(of: local.core).map(\.index).min(), &local)
     }
 
     /// A snapshot that is on its way is of use only if the log goes on behind it when it has arrived: until then nothing is
@@ -218,7 +224,11 @@ struct Snapshots: Sendable {
         // The core may have asked for a transfer in this very turn.
         guard !local.isLeader || !local.core.peers.contains(where: { $0.state == .snapshot }) else { return }
         isCompactionDue = false
-        let floor = min(compactionFloor(newest.id.index, local), logHolds.floor ?? newest.id.index)
+        compact(behind: newest, upTo: logHolds.floor, &local)
+    }
+
+    private mutating func compact(behind newest: SnapshotDescription, upTo limit: LogIndex?, _ local: inout LocalNode) {
+        let floor = min(compactionFloor(newest.id.index, local), limit ?? newest.id.index)
         guard floor > local.core.baseIndex, local.core.term(at: floor) != nil else { return }
         local.core.compacted(to: floor)
         logSizes.compact(to: floor)

@@ -40,7 +40,7 @@ final class SpaceWatch: Sendable {
     }
 
     /// Tells the node when its snapshot is outdated. That is urgent unless writes are going on and there is room for them. While
-    /// writes are refused, it also has the Raft log give up what it can.
+    /// space is tight, it also has the Raft log give up what it can.
     func watchSnapshot(of node: RaftNode, threads: NIOThreadPool) {
         let delay = TimeAmount.milliseconds(Self.snapshotMilliseconds)
         let task = node.loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { [self] _ in
@@ -52,8 +52,9 @@ final class SpaceWatch: Sendable {
             threads.submit { [self] state in
                 guard case .active = state else { return }
                 let (isShort, isFull) = (reserve.isShort, refusals.withLock { $0.adding != nil })
-                if node.writer.setFrugal(isFull), isFull { node.post(.event(.logFillsDisk)) }
-                node.post(.event(.logSpace(spareByteCount: Self.spareLogByteCount(node.configuration))))
+                let space = Self.logSpace(of: node)
+                if node.writer.setFrugal(isFull || space.isTight), isFull { node.post(.event(.logFillsDisk)) }
+                node.post(.event(.logSpace(spareByteCount: space.spareByteCount)))
                 guard node.storage.isSnapshotOutdated(isShortOfSpace: isShort) else { return }
                 node.post(.event(.snapshotOutdated(isUrgent: isQuiet || isShort)))
             }
@@ -61,10 +62,12 @@ final class SpaceWatch: Sendable {
         timers.withLock { $0.append(task) }
     }
 
-    /// The log may have a disk of its own. Large bodies are refused below twice the reserve, so that much is not spare.
-    private static func spareLogByteCount(_ node: RaftNodeConfiguration) -> UInt64 {
-        let free = (try? node.fileSystem.availableByteCount(at: node.logDirectory)) ?? .max
-        return free - min(free, 2 * UInt64(node.store.reservedBytes))
+    /// The log may have a disk of its own.
+    private static func logSpace(of node: RaftNode) -> LogSpace {
+        let configuration = node.configuration
+        return LogSpace(
+            free: (try? configuration.fileSystem.availableByteCount(at: configuration.logDirectory)) ?? .max,
+            reusable: node.writer.reusableByteCount, reserved: UInt64(configuration.store.reservedBytes))
     }
 
     func stop() { for timer in timers.withLock({ $0 }) { timer.cancel() } }

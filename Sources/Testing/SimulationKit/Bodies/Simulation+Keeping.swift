@@ -74,7 +74,8 @@ extension Simulation {
         case .findReferences(let ids, _): return .lengths(try lengths(of: ids, on: node))
         case .delete(let ids): try delete(ids, node)
         case .verify(let body):
-            if node.bodies[body.id]?.isDamaged ?? true { process.bodies?.ledger.addMissing(body) }
+            guard let file = node.bodies[body.id] else { return .missing([body]) }
+            if file.isDamaged { process.bodies?.ledger.addDamaged(body) }
         case .listReferences(let last):
             let bodies = try references(on: node).filter { body in last.map { body.id > $0 } ?? true }
             return .references(Array(bodies.prefix(8)), process.machine.appliedIndex)
