@@ -67,9 +67,10 @@ struct ReclaimPolicyTests {
     }
 
     @Test(
-        "A run is cleared if it is long or a reader meets it, and the disk has room",
+        "A run is cleared if it is long enough, sooner if a reader meets it, and only if the disk has room",
         arguments: [
             (1000, false, 1000, false), (1000, true, 1000, true), (10_000, false, 1000, true), (10_000, true, 50, false),
+            (100, true, 1000, false),
         ])
     func runs(entryCount: Int, isRead: Bool, freeMebibytes: Int, expected: Bool) throws {
         var family = records(deleting: entryCount / 2)

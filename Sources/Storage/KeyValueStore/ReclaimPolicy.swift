@@ -131,13 +131,14 @@ package struct ReclaimPolicy: Sendable {
         return level == 0 && !holding.isEmpty ? [settled] : holding.map { [$0] }
     }
 
-    /// Takes the deletions in these tables one level down. A run that no reader has met must be long in proportion to the work.
+    /// Takes the deletions in these tables one level down. The run must be long in proportion to the work, which delays the
+    /// clearing of other runs.
     package func step(
         clearing tables: [FamilyFiles.Table], in family: FamilyFiles, entryCount: Int, isRead: Bool
     ) -> (step: Step, byteCount: Int)? {
-        let byteCountPerEntryMax = 16 << 10
+        let byteCountPerEntryMax = isRead ? 256 << 10 : 16 << 10
         let merge = Merge(tables, in: family)
-        let isWorthwhile = isRead || merge.inputByteCount <= entryCount * byteCountPerEntryMax
+        let isWorthwhile = merge.inputByteCount <= entryCount * byteCountPerEntryMax
         return isWorthwhile && merge.inputByteCount <= roomByteCount ? (merge.step, merge.inputByteCount) : nil
     }
 

@@ -134,6 +134,11 @@ final class RocksDBReclaimer: Sendable {
                         hasFlushed = true
                         debt += cost
                     }
+                    // No compaction shortens a run that is still in the memtable.
+                    if !hasFlushed, 2 * database.files(ofFamily: family).memtable.deletionCount >= run.entryCount {
+                        hints.add(key, from: .deletion)
+                        continue
+                    }
                     // A snapshot or another compaction may have been in the way, so the run is measured again later.
                     if try clear(run, ofFamily: family, isRead: isRead, database, debt: &debt) {
                         hints.add(key, from: .deletion)
@@ -149,7 +154,10 @@ final class RocksDBReclaimer: Sendable {
     ) throws(KeyValueStoreError) -> Bool {
         var files = database.files(ofFamily: family, around: run)
         for level in 0...files.lastLevel {
-            for tables in ReclaimPolicy.tablesOfRun(in: files, level: level) {
+            for numbers in ReclaimPolicy.tablesOfRun(in: files, level: level).map({ $0.map(\.number) }) {
+                // A table's `keys` are comparable only within one listing of the files.
+                let tables = files.tables.filter { $0.level == level && numbers.contains($0.number) }
+                if tables.isEmpty { continue }
                 let next = policy(.quiet, database).step(
                     clearing: tables, in: files, entryCount: run.entryCount, isRead: isRead)
                 guard let (step, byteCount) = next else { return false }
