@@ -36,6 +36,17 @@ struct LaneKeyTests {
         }
     }
 
+    @Test("Its certificate never changes, because peers of other releases compare all of it")
+    func certificate() throws {
+        let bytes = try LaneKey([UInt8](repeating: 0, count: 32)).certificate.toDERBytes()
+        let expected = [
+            "3067305a020101300506032b65703000301e170d373030313031303030303030",
+            "5a170d3730303130313030303030305a3000302a300506032b6570032100",
+            "3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29", "300506032b657003020000",
+        ]
+        #expect(bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() == expected.joined())
+    }
+
     @Test("It is not sent on a connection without TLS")
     func plain() async throws {
         var tls = try Self.tls()

@@ -12,7 +12,7 @@ package struct LaneKey: Sendable {
     package static let marker = UInt8(ascii: "k")
 
     package let bytes: [UInt8]
-    private let certificate: NIOSSLCertificate
+    package let certificate: NIOSSLCertificate
     package let context: NIOSSLContext
 
     package init() throws { try self.init(Array(Curve25519.Signing.PrivateKey().rawRepresentation)) }

@@ -82,7 +82,7 @@ extension PeerTransportTLS {
         }
     }
 
-    /// BoringSSL knows pre-shared keys of TLS 1.2 alone, and one suite of them that is both ephemeral and authenticated
+    /// NIOSSL offers pre-shared keys only in TLS 1.2, and one suite of them that is both ephemeral and authenticated
     /// encryption.
     private static var preSharedKeyConfiguration: TLSConfiguration {
         var configuration = TLSConfiguration.makePreSharedKeyConfiguration()
