@@ -71,7 +71,8 @@ struct SimulationTests {
     @Test("Runs with leases, locks, external bodies and request ids reach every case that their invariants are about")
     func coordination() throws {
         var total = SimulationStatistics()
-        for seed in 5...7 as ClosedRange<UInt64> {
+        // Any change to the replica changes what a seed does, so this runs as many as it takes.
+        for seed in 5...40 as ClosedRange<UInt64> where total.coordinationEvents.count < CoordinationEvent.allCases.count {
             let result = Simulation(SimulationSettings(seed: seed, scenario: try #require(Scenario.named("coordination"))))
                 .run()
             #expect(result.violation == nil, "seed \(seed): \(result.violation.map { "\($0)" } ?? "")")
