@@ -18,12 +18,13 @@ from pathlib import Path
 from arguments import amount, positive, some_of
 from clusters import Cluster, free_ports
 from figures import MIB, ROOT, SERVER, Figures, say
-from object_load import ObjectLoad, object_load
+from object_load import TOOLS, ObjectLoad, object_load
 
 MEASUREMENTS = ("restart", "get", "list", "backup", "join")
 ADMIN = SERVER.with_name("rustfs-admin")
 # Few enough that they do not warm the caches for each other.
 COLD_GETS, COLD_PAGES = 500, 50
+PREFILL_SIZE_MAX = 4096
 
 
 def files(directory: Path) -> Iterator[str]:
@@ -44,7 +45,8 @@ class GrowingCluster(Cluster):
             yield from (f"      - id: {member + 1}", f'        address: "{self.newcomer_address}"', "    join: true")
 
     def begin_newcomer(self) -> int:
-        s3, admin, peer = free_ports(3)
+        s3, admin, grpc, peer = free_ports(4)
+        self.grpc_ports.append(grpc)
         self.s3_ports.append(s3)
         self.admin_ports.append(admin)
         self.newcomer_address: str = f"127.0.0.1:{peer}"
@@ -114,8 +116,27 @@ class Scale:
             raise RuntimeError(f"rustfs-admin metadata {arguments[0]} exited with status {process.returncode}")
         return time.monotonic() - begin
 
+    def prefill(self, goal: int) -> None:
+        """Writes objects in transactions, and waits for their compactions, so that those do not count against the PUTs."""
+        endpoint = f"127.0.0.1:{self.cluster.grpc_ports[self.cluster.leader()]}"
+        while self.objects < goal and self.spare_bytes() > self.options.keep_free:
+            count = min(goal - self.objects, 250_000)
+            flags = {"server": "metadata", "endpoints": endpoint, "clients": 8, "first": self.objects, "keys": count, **self.shape}
+            command = [str(TOOLS / "grpc-load"), *(f"-{name}={value}" for name, value in flags.items()), "fill"]
+            # Writing the same objects again does no harm.
+            if all(subprocess.run(command, check=False).returncode for _ in range(5)):
+                raise RuntimeError("grpc-load failed five times in a row")
+            self.objects += count
+        for _ in range(300):
+            before = sum(self.cluster.processor_seconds())
+            time.sleep(2)
+            if sum(self.cluster.processor_seconds()) - before < 0.3:
+                break
+
     def fill(self, goal: int) -> None:
-        """The rate covers the whole step, so that it includes the compactions that the writes cause."""
+        """The rate covers enough objects to include the compactions that the writes cause."""
+        if self.options.size <= PREFILL_SIZE_MAX:
+            self.prefill(goal - self.options.puts)
         before = sum(self.cluster.processor_seconds())
         with ObjectLoad(
             "put", self.ports, first=self.objects, keys=goal - self.objects, clients=self.options.clients, retries=30, **self.shape
@@ -227,6 +248,7 @@ class Scale:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench scale")
     parser.add_argument("--steps", type=lambda text: sorted(set(map(amount, text.split(",")))), default="1M,3M,10M,30M,100M")
+    parser.add_argument("--puts", type=amount, default="2M")
     parser.add_argument("--nodes", type=amount, default=3)
     parser.add_argument("--only", type=some_of(["put", *MEASUREMENTS]), default=MEASUREMENTS)
     parser.add_argument("--size", type=amount, default=64)
@@ -243,7 +265,7 @@ def main() -> int:
         if not shutil.which(binary):
             parser.error(f"{binary} is not a program")
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
-    with GrowingCluster(options.directory.resolve() / "scale", options.nodes, secret=secrets.token_hex(32)) as cluster:
+    with GrowingCluster(options.directory.resolve() / "scale", options.nodes, speaks_grpc=True, secret=secrets.token_hex(32)) as cluster:
         return 0 if Scale(cluster, options).run() else 1
 
 

@@ -132,15 +132,19 @@ func main() {
 	watchers := flag.Int("watchers", 0, "put at a rate: watch the bucket so many times, and measure until a watcher has a put")
 	leases := flag.Int("leases", 0, "keep so many leases alive meanwhile: a multiple of 100 times the batch")
 	batch := flag.Int("batch", 1, "leases that are renewed together")
+	first := flag.Uint64("first", 0, "fill: the number of the first object")
+	isOrdered := flag.Bool("ordered", false, "fill: keys sort by their numbers, instead of being scattered")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire")
+		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire|fill")
 		fmt.Fprintf(os.Stderr, "commit puts %d keys at once. changes reads what the change feed of the bucket has of KEYS puts.\n", commitCount)
 		fmt.Fprintln(os.Stderr, "lock hands one lock around the clients. expire lets KEYS leases end, at a rate or all at once.")
+		fmt.Fprintln(os.Stderr, "fill writes KEYS of object-load's objects to rustfs-metadata, and prints nothing.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
 	kind := flag.Arg(0)
 	kinds := map[string]bool{"put": true, "get": true, "commit": true, "changes": true, "lock": true, "expire": true}
+	kinds["fill"] = *server == "metadata" && *size >= 8
 	if flag.NArg() != 1 || !kinds[kind] || *endpoints == "" || *batch < 1 || *leases%(holderCount**batch) != 0 ||
 		*server != "etcd" && *server != "metadata" || *watchers > 0 && (kind != "put" || *rate <= 0) ||
 		*keys < 1 || *clients < 1 || *connections < 1 {
@@ -158,6 +162,10 @@ func main() {
 		} else {
 			pool = append(pool, openBucket(address, *name, value))
 		}
+	}
+	if kind == "fill" {
+		pool[0].(bucket).fill(*first, uint64(*keys), *isOrdered, *clients)
+		return
 	}
 	if kind == "changes" {
 		readChanges(pool[0], *keys)
