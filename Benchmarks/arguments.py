@@ -2,9 +2,11 @@
 
 import argparse
 import re
+import tempfile
 from collections.abc import Callable, Collection
+from pathlib import Path
 
-UNITS = {"": 1, "k": 1000, "M": 1_000_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+UNITS = {"": 1, "k": 1000, "kB": 1000, "M": 1_000_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 
 
 def amount(text: str) -> int:
@@ -18,6 +20,15 @@ def positive(text: str) -> float:
     if not 0 < float(text) < float("inf"):
         raise argparse.ArgumentTypeError(f"'{text}' is not a positive number")
     return float(text)
+
+
+def scratch_directory(parser: argparse.ArgumentParser, parent: Path) -> tempfile.TemporaryDirectory[str]:
+    """A cluster empties its directory, so each run gets a new one."""
+    try:
+        parent.mkdir(parents=True, exist_ok=True)
+        return tempfile.TemporaryDirectory(prefix="bench-", dir=parent.resolve())
+    except OSError as error:
+        parser.error(f"--directory: cannot create a folder in {parent}: {error.strerror}")
 
 
 def some_of(choices: Collection[str]) -> Callable[[str], list[str]]:

@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from arguments import amount, positive, some_of
+from arguments import amount, positive, scratch_directory, some_of
 from figures import MIB, ROOT, SERVER, Figures, say
 from object_load import object_load
 from peer_stores import ACCESS_KEY, PEERS, SECRET_KEY, Ours, Peer
@@ -84,14 +84,13 @@ def measure(store: Ours | Peer, row: Row, seconds: float) -> Turn:
     return Turn(result["requests_per_second"], result["p99_us"] / 1000, spent / gigabytes, result["cpu_seconds"] / gigabytes)
 
 
-def compare(row: Row, builds: dict[str, Path], options: argparse.Namespace, figures: Figures) -> bool:
+def compare(row: Row, builds: dict[str, Path], directory: Path, options: argparse.Namespace, figures: Figures) -> bool:
     """Prints the table of one row, and returns whether every store served it without errors."""
     title = f"{row.title}, {row.clients} clients"
     say(f"== {title}")
     names = [*builds, *(name for name in options.stores if name in PEERS)]
     turns: dict[str, list[Turn]] = {name: [] for name in names}
     errors: dict[str, str] = {}
-    directory = options.directory.resolve() / "peers"
     for number in range(options.rounds):
         for name in list(turns)[:: -1 if number % 2 else 1]:
             try:
@@ -143,7 +142,8 @@ def main() -> int:
             parser.error(f"{binary} is not a program")
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
     figures = Figures()
-    served = [compare(ROWS[name], builds, options, figures) for name in options.only]
+    with scratch_directory(parser, options.directory) as scratch:
+        served = [compare(ROWS[name], builds, Path(scratch) / "peers", options, figures) for name in options.only]
     return 0 if figures.report() and all(served) else 1
 
 

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from arguments import amount, positive, some_of
+from arguments import amount, positive, scratch_directory, some_of
 from clusters import Cluster, free_ports
 from figures import MIB, ROOT, SERVER, Figures, say
 from object_load import TOOLS, ObjectLoad, object_load
@@ -151,7 +151,8 @@ class Scale:
         self.add_peak("PUT")
         self.node_bytes = disk_bytes(self.cluster.directory) // self.cluster.count
         self.figures.add("Disk of a node", self.node_bytes / MIB, "MiB")
-        self.figures.add("Disk of a node, per object", self.node_bytes / self.objects, "bytes")
+        stored_bytes = sum(disk_bytes(path) for path in (self.cluster.directory / "0").iterdir() if path.name != "raft")
+        self.figures.add("Disk per object, without the log and snapshots", stored_bytes / self.objects, "bytes")
 
     def measure_restart(self) -> None:
         # The crash comes first, while the node still has recent writes to replay.
@@ -265,7 +266,10 @@ def main() -> int:
         if not shutil.which(binary):
             parser.error(f"{binary} is not a program")
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
-    with GrowingCluster(options.directory.resolve() / "scale", options.nodes, speaks_grpc=True, secret=secrets.token_hex(32)) as cluster:
+    with (
+        scratch_directory(parser, options.directory) as scratch,
+        GrowingCluster(Path(scratch) / "scale", options.nodes, speaks_grpc=True, secret=secrets.token_hex(32)) as cluster,
+    ):
         return 0 if Scale(cluster, options).run() else 1
 
 
