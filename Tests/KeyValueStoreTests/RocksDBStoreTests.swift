@@ -293,5 +293,6 @@ struct RocksDBStoreTests {
         try store.put([UInt8](repeating: 1, count: 10_000), for: [1], in: [large])
         try store.flush()
         #expect(store.statistics().contains { $0.name == "blob_live_bytes" && $0.value > 9_000 })
+        #expect(store.statistics().contains { $0.name == "level0_files" && $0.value == 1 })
     }
 }

@@ -10,11 +10,7 @@ extension PrometheusMetricsFactory {
     /// Exports the engine's state and the counters of the buckets of these owners (canonical ids).
     func registerEngine(_ engine: some ServedEngine, owners: [String]) {
         for (name, help) in Self.engineHelp { describe(name, help) }
-        registerCollector {
-            engine.storeFigures.map { figure in
-                .gauge("store_\(figure.name)", "A statistic of the key-value store.", figure.value)
-            }
-        }
+        registerCollector { engine.storeFigures.map(\.sample) }
         registerCollector {
             [
                 .gauge("bodies_held", "Orphaned bodies that are kept until an operator decides.", engine.bodies.heldCount)

@@ -49,7 +49,9 @@ extension RocksDBDatabase {
 
     /// An integer property, or 0 where the family has none of that name.
     func property(_ name: String, of family: OpaquePointer) -> UInt64 {
-        var value: UInt64 = 0
-        return unsafe rocksdb_property_int_cf(handle, family, name, &value) == 0 ? value : 0
+        // Every property is available as text, but some numbers, such as the files of a level, are not available as integers.
+        guard let text = unsafe rocksdb_property_value_cf(handle, family, name) else { return 0 }
+        defer { unsafe rocksdb_free(text) }
+        return UInt64(unsafe String(cString: text)) ?? 0
     }
 }
