@@ -1063,7 +1063,9 @@ components:
             node: { $ref: "#/components/schemas/NodeID" }
             new_node: { $ref: "#/components/schemas/NodeID" }
             step: { type: string, enum: [contacting, adding, catching_up, changing, taking_back] }
-            step_ms: { type: integer, minimum: 0 }
+            step_ms: { type: integer, minimum: 0, description: How long the step has lasted. }
+            snapshot_bytes: { type: integer, minimum: 0, description: Present while the new node receives or unpacks a snapshot. }
+            snapshot_sent_bytes: { type: integer, minimum: 0 }
         store:
           type: object
           description: The condition of this node's own key-value store.

@@ -177,6 +177,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'rustfs_metadata_bodies_missing{job="rustfs-metadata", instance="a"}', values: '0 3x40'}
+      - {series: 'rustfs_metadata_bodies_missing{job="rustfs-metadata", instance="joining"}', values: '0 900-10x40'}
     alert_rule_test:
       - {eval_time: 30m, alertname: MetadataBodiesMissing}
       - eval_time: 31m

@@ -116,7 +116,9 @@ groups:
             See docs/operations/stop-and-restart.md#when-storage-fails
 
       - alert: MetadataBodiesMissing
-        expr: rustfs_metadata_bodies_missing{job="rustfs-metadata"} > 0
+        expr: >-
+          rustfs_metadata_bodies_missing{job="rustfs-metadata"} > 0
+          unless rustfs_metadata_bodies_missing < min_over_time(rustfs_metadata_bodies_missing[10m] offset 5m)
         for: 30m
         labels:
           severity: warning

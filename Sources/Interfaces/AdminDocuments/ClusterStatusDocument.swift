@@ -79,13 +79,21 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var step: String
         /// In milliseconds.
         package var stepMs: UInt64
+        /// Present while the new node receives or unpacks a snapshot.
+        package var snapshotBytes: UInt64?
+        package var snapshotSentBytes: UInt64?
 
-        package init(kind: String, node: UInt64, newNode: UInt64?, step: String, stepMs: UInt64) {
+        package init(
+            kind: String, node: UInt64, newNode: UInt64?, step: String, stepMs: UInt64, snapshotBytes: UInt64? = nil,
+            snapshotSentBytes: UInt64? = nil
+        ) {
             self.kind = kind
             self.node = node
             self.newNode = newNode
             self.step = step
             self.stepMs = stepMs
+            self.snapshotBytes = snapshotBytes
+            self.snapshotSentBytes = snapshotSentBytes
         }
     }
 

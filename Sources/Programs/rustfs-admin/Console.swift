@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 import Telemetry
 import TextFormats
 
@@ -9,10 +10,13 @@ enum Console {
     static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
     static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
 
-    static func write(_ line: String) { LineWriter.standardOutput.write(line: printableBytes("\(line)\n")) }
+    private static let hasProgressLine = Atomic(false)
+
+    static func write(_ line: String) { write(bytes: Array("\(line)\n".utf8)) }
 
     /// - Parameter bytes: JSON, which means the same with the escapes.
     static func write(bytes: [UInt8]) {
+        if hasProgressLine.load(ordering: .relaxed) { redraw("") }
         LineWriter.standardOutput.write(line: printableBytes(String(decoding: bytes, as: UTF8.self)))
     }
 
@@ -22,6 +26,7 @@ enum Console {
 
     /// In the place of the line that the cursor is in. Without a terminal nothing is written.
     static func redraw(_ line: String) {
+        hasProgressLine.store(!line.isEmpty, ordering: .relaxed)
         if showsProgress { LineWriter.standardError.write(line: Array("\r\u{1B}[K\(line.printable)".utf8)) }
     }
 

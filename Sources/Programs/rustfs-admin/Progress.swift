@@ -49,12 +49,22 @@ struct Progress: Sendable {
     mutating func line(_ status: ClusterStatusDocument) -> String {
         let step = status.operation.map { $0.step.replacing("_", with: " ") } ?? "under way"
         guard let member = status.node(node) else { return "Node \(node): \(step)" }
-        let (entries, bytes) = (member.lagEntries ?? 0, member.bodiesMissingBytes ?? 0)
+        if let line = status.operation?.snapshotProgress { return "Node \(node): \(line)" }
+        guard let entries = member.lagEntries, let bytes = member.bodiesMissingBytes else {
+            return "Node \(node): \(member.role), \(step), has not yet reported what it lacks"
+        }
         entriesMax = max(entriesMax, entries)
         bytesMax = max(bytesMax, bytes)
         let missing = max(Double(entries) / Double(entriesMax), Double(bytes) / Double(bytesMax))
         return
             "Node \(node): \(member.role), \(step) \(Self.bar(1 - missing)) lacks \(entries) entries, \(Amount.bytes(bytes)) of large objects"
+    }
+}
+
+extension ClusterStatusDocument.Operation {
+    var snapshotProgress: String? {
+        guard let total = snapshotBytes, let sent = snapshotSentBytes else { return nil }
+        return sent < total ? "receiving the snapshot \(Progress.line(sent, of: total))" : "unpacking the snapshot"
     }
 }
 

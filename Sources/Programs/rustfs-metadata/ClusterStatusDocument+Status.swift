@@ -13,11 +13,13 @@ extension ClusterStatusDocument {
             appliedIndex: status.applied.index, lastIndex: status.lastIndex, version: status.version,
             supportedVersion: status.supportedVersion, digest: status.applied.digest.hexadecimal,
             nodes: status.peers.map { peer in
-                Node(
+                // A node without a state does not know yet which bodies it needs.
+                let report = peer.appliedIndex == 0 ? nil : peer.bodies
+                return Node(
                     id: peer.id, address: peer.address, role: peer.role.rawValue, status: peer.status.rawValue,
                     appliedIndex: peer.appliedIndex, lagEntries: peer.lagEntries, lagMs: peer.lagMilliseconds,
-                    bodiesMissing: peer.bodies?.missingCount,
-                    bodiesMissingBytes: peer.bodies.flatMap { $0.missingCount == nil ? nil : $0.missingByteCount },
+                    bodiesMissing: report?.missingCount,
+                    bodiesMissingBytes: report.flatMap { $0.missingCount == nil ? nil : $0.missingByteCount },
                     diskFreeBytes: peer.freeByteCount,
                     problems: peer.problems.isEmpty
                         ? nil : peer.problems.map { Problem(code: $0.name, message: $0.explanation) },
@@ -26,7 +28,8 @@ extension ClusterStatusDocument {
             operation: status.operation.map { operation in
                 Operation(
                     kind: operation.kind.rawValue, node: operation.node.rawValue, newNode: operation.newNode?.rawValue,
-                    step: operation.step.rawValue, stepMs: operation.stepMilliseconds)
+                    step: operation.step.rawValue, stepMs: operation.stepMilliseconds,
+                    snapshotBytes: operation.snapshotByteCount, snapshotSentBytes: operation.sentByteCount)
             },
             bodies: Bodies(
                 missing: bodies.missingCount, missingBytes: bodies.missingByteCount, unnamed: bodies.orphanCount,

@@ -54,6 +54,9 @@ struct LargeSnapshotTests {
         let (cluster, node) = (joining.cluster, joining.node)
         try joining.write(40)
         #expect(try #require(node.replica?.receivedShare) < 1)
+        let progress = try #require(joining.leader.replica?.membershipProgress)
+        let (sent, total) = (try #require(progress.sentByteCount), try #require(progress.snapshotByteCount))
+        #expect(0 < sent && sent < total && progress.stepMilliseconds > 1000)
         try joining.awaitUnpacking()
         try joining.write(40)
         #expect(!joining.hasFailedToSend)
@@ -69,6 +72,35 @@ struct LargeSnapshotTests {
         #expect(node.installCount == 1)
         cluster.run(milliseconds: 50)
         #expect(joining.base == joining.leader.replica?.newestSnapshot?.id.index, "the log is released")
+    }
+
+    @Test("Repeating the command waits for the same join, and only a bounded number of callers do")
+    func repeated() throws {
+        let joining = try Joining()
+        let (cluster, leader, node) = (joining.cluster, joining.leader, joining.node)
+        try joining.awaitUnpacking()
+        let tokens = (0..<17).map { _ in cluster.command(.add(node.node, address: []), on: leader) }
+        let elsewhere = cluster.command(.add(node.node, address: [65]), on: leader)
+        #expect(leader.commands[elsewhere] == .refused(.busy))
+        node.releaseUnpacking(at: cluster.now)
+        try joining.expectJoined()
+        #expect(leader.commands[tokens[0]] == .unknown(.timedOut))
+        #expect(tokens.dropFirst().allSatisfy { leader.commands[$0] == .done })
+    }
+
+    @Test("Removing the new node cancels its join and releases the log")
+    func cancelled() throws {
+        let joining = try Joining { $0.membership.catchUpMilliseconds = 60_000 }
+        let (cluster, leader, node) = (joining.cluster, joining.leader, joining.node)
+        try joining.awaitUnpacking()
+        let needed = try #require(leader.replica?.newestSnapshot?.id.index)
+        let other = cluster.command(.remove(leader.node, isForced: false), on: leader)
+        #expect(leader.commands[other] == .refused(.busy))
+        let removal = cluster.command(.remove(node.node, isForced: false), on: leader)
+        try joining.write(60)
+        #expect(leader.commands[removal] == .done)
+        #expect(joining.outcome == .refused(.notMember(node.node)))
+        #expect(try #require(joining.base) > needed)
     }
 
     @Test("A node that restarts while it unpacks is offered the snapshot again")

@@ -12,6 +12,9 @@ struct Membership: Sendable {
         case finish(CommandOutcome)
     }
 
+    /// Beyond this many, the oldest is told that its time has run out, which it most likely has.
+    private static let repeaterCountMax = 16
+
     private(set) var operation: MembershipOperation?
     /// What was applied when this leader first saw that the members are in transition.
     private var transition: LogIndex?
@@ -20,10 +23,20 @@ struct Membership: Sendable {
 
     /// - Parameter caller: nil: the leader itself.
     mutating func begin(_ command: OperatorCommand, _ caller: CommandCaller?, _ local: inout LocalNode) {
+        if let caller, let running = operation, running.command == command {
+            operation?.repeaters.append(caller)
+            if running.repeaters.count == Self.repeaterCountMax {
+                local.tell(operation?.repeaters.removeFirst(), .unknown(.timedOut))
+            }
+            return
+        }
         do throws(CommandRefusal) {
-            let next = try MembershipOperation(command, caller, local)
+            var next = try MembershipOperation(command, caller, local)
             guard local.isLeader else { throw .notLeader(local.core.leader) }
-            guard operation == nil else { throw .busy }
+            if let running = operation {
+                guard running.isCancelled(by: next) else { throw .busy }
+                next.cancelled = running.callers
+            }
             operation = next
         } catch {
             local.tell(caller, .refused(error))
@@ -78,6 +91,7 @@ struct Membership: Sendable {
                 finish(outcome, &local)
             case .enter(let step):
                 self.operation?.step = step
+                self.operation?.stepBeganAt = local.now
                 self.operation?.since = local.now
             case .finish(let outcome): finish(outcome, &local)
             }
@@ -87,7 +101,7 @@ struct Membership: Sendable {
     private mutating func finish(_ outcome: CommandOutcome, _ local: inout LocalNode) {
         guard let operation else { return }
         self.operation = nil
-        local.tell(operation.caller, outcome)
+        operation.tell(outcome, &local)
         if operation.caller == nil, let newcomer = operation.newcomer {
             local.effects.append(.note(.command(.add(newcomer.node, address: newcomer.address), by: .configuration, outcome)))
         } else if operation.caller == nil, case .changeAddress(let member) = operation.goal {
@@ -273,7 +287,7 @@ struct Membership: Sendable {
     }
 
     mutating func end(_ reason: StopReason, _ local: inout LocalNode) {
-        local.tell(operation?.caller, .unknown(.stopped(reason)))
+        operation?.tell(.unknown(.stopped(reason)), &local)
         operation = nil
     }
 }

@@ -30,12 +30,18 @@ struct MembershipOperation: Sendable {
 
     /// Nil: the leader began it by itself.
     let caller: CommandCaller?
+    let command: OperatorCommand
+    /// Callers that repeated the command, usually after their time ran out. They get the same outcome.
+    var repeaters: [CommandCaller] = []
+    /// The callers of the join that this removal cancels.
+    var cancelled: [CommandCaller] = []
     let goal: Goal
     /// To keep a connection with, besides the members.
     let newcomer: ConfiguredNode?
     let isForced: Bool
     var step: Step
-    /// When the step began.
+    var stepBeganAt: ClockReading
+    /// When the step began, or the new node last made progress.
     var since: ClockReading
     /// Since when too few voters have seemed alive, at every look.
     var quorumMissedAt: ClockReading?
@@ -82,10 +88,11 @@ struct MembershipOperation: Sendable {
             else { throw .tooManyMembers }
         }
         self.caller = caller
+        self.command = command
         self.newcomer = newcomer
         self.isForced = isForced
         step = newcomer == nil ? .catchingUp : .contacting
-        since = local.now
+        (stepBeganAt, since) = (local.now, local.now)
         bodiesIndex = local.core.commit
         lastIndex = local.core.lastIndex
     }
@@ -95,6 +102,19 @@ struct MembershipOperation: Sendable {
         if !hasLogCaughtUp { (hasLogCaughtUp, bodiesIndex) = (true, local.core.commit) }
         let index = min(local.bodyReport(of: node)?.index ?? .zero, bodiesIndex)
         if index > reportedIndex { (reportedIndex, since) = (index, local.now) }
+    }
+
+    var callers: [CommandCaller] { caller.map { [$0] + repeaters } ?? repeaters }
+
+    func tell(_ outcome: CommandOutcome, _ local: inout LocalNode) {
+        for caller in callers { local.tell(caller, outcome) }
+        guard case .remove(let node) = goal else { return }
+        for caller in cancelled { local.tell(caller, outcome == .done ? .refused(.notMember(node)) : outcome) }
+    }
+
+    /// A join can take days, so removing the new node cancels it. That is possible until its promotion is proposed.
+    func isCancelled(by other: MembershipOperation) -> Bool {
+        if case .catchingUp = step, let newcomer { other.goal == .remove(newcomer.node) } else { false }
     }
 
     /// The caller does not look at this node's role first: it may have been the leader for an instant only.

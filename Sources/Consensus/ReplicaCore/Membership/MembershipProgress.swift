@@ -20,12 +20,15 @@ package struct MembershipProgress: Sendable, Hashable {
     /// Of `replace`: the node that takes its place.
     package var newNode: NodeID?
     package var step: Step
-    /// For how long the step has lasted; while bodies arrive it begins anew with each of them.
+    /// For how long the step has lasted.
     package var stepMilliseconds: UInt64
+    /// The size of the snapshot that the new node is receiving or unpacking, and how much of it has been sent.
+    package var snapshotByteCount: UInt64?
+    package var sentByteCount: UInt64?
 }
 
 extension MembershipOperation {
-    func progress(at now: ClockReading) -> MembershipProgress {
+    func progress(at now: ClockReading, _ transfers: SnapshotTransfers) -> MembershipProgress {
         let (kind, node, newNode): (MembershipProgress.Kind, NodeID, NodeID?) =
             switch goal {
             case .add(let node): (.add, node, nil)
@@ -41,7 +44,10 @@ extension MembershipOperation {
             case .changing: .changing
             case .takingBack: .takingBack
             }
+        let transfer = newcomer.flatMap { transfers.transfer(to: $0.node) }
         return MembershipProgress(
-            kind: kind, node: node, newNode: newNode, step: step, stepMilliseconds: now.milliseconds(since: since))
+            kind: kind, node: node, newNode: newNode, step: step, stepMilliseconds: now.milliseconds(since: stepBeganAt),
+            snapshotByteCount: transfer?.offer.byteCount,
+            sentByteCount: transfer.map { UInt64($0.requestedShare * Double($0.offer.byteCount)) })
     }
 }

@@ -62,7 +62,7 @@ package struct Replica: Sendable {
     /// How much has come of a snapshot that is being received, from 0 to 1; nil: none is.
     package var receivedShare: Double? { snapshots.reception?.receivedShare }
     /// Nil: no operation on the members is under way, or this node is not the leader.
-    package var membershipProgress: MembershipProgress? { membership.operation?.progress(at: local.now) }
+    package var membershipProgress: MembershipProgress? { membership.operation?.progress(at: local.now, snapshots.transfers) }
 
     // MARK: Events
 

@@ -40,7 +40,8 @@ export async function members(_, signal) {
     const {operation, nodes} = (status = cluster);
     update(
       place, table(["Member", "Address.wide", "Role", "State", "[Actions]"], nodes.map(cells)),
-      operation && h("p.warning", `In progress: ${operation.kind} node ${operation.node}, ${operation.step}.`.replaceAll("_", " ")));
+      operation && h("p.warning", `In progress: ${operation.kind} node ${operation.node}, ${operation.step}.`.replaceAll("_", " "),
+        operation.snapshot_bytes ? ` ${Math.floor(100 * operation.snapshot_sent_bytes / operation.snapshot_bytes)}% of the snapshot has been sent.` : ""));
   }
   draw({cluster: status});
   const add = button("Add node", () => askForNode("Add a node", "Add", "/metadata/nodes", status), "primary");

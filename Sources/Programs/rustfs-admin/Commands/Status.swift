@@ -21,6 +21,7 @@ struct Status: AdminCommand {
             let exchanged = operation.newNode.map { " by node \($0)" } ?? ""
             lines.append(
                 "Under way: \(operation.kind) node \(operation.node)\(exchanged), \(operation.step) for \(operation.stepMs) ms")
+            if let line = operation.snapshotProgress { lines.append("Node \(operation.newNode ?? operation.node): \(line)") }
         }
         lines.append("")
         var table = TextTable([
