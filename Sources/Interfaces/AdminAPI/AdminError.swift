@@ -70,7 +70,7 @@ extension AdminError {
         case .unreachable(let node):
             self.init(
                 .conflict, "NodeUnreachable",
-                "Node \(node) did not respond in time. Nothing was changed. It must be reachable at that address and run with metadata.replication.join: true, an empty data directory and all members in its list of nodes. A node that was removed also needs a new id."
+                "Node \(node) did not respond in time, and the members are the same as before. It must be reachable at that address and run with metadata.replication.join: true, an empty data directory and all members in its list of nodes. If it says that it was removed, it also needs a new id."
             )
         case .unsupportedVersion(let node, let version):
             self.init(

@@ -103,6 +103,25 @@ struct LargeSnapshotTests {
         #expect(try #require(joining.base) > needed)
     }
 
+    @Test("A node that has answered may be away for longer than one with a wrong address")
+    func reboots() throws {
+        var settings = SnapshotTests.settings
+        (settings.snapshots.bytesPerSecondMax, settings.membership.catchUpMilliseconds) = (300, 60_000)
+        let cluster = try TestCluster.ready(1, settings: settings)
+        let leader = cluster.nodes[0]
+        for number in 0..<30 { try cluster.putAndWait("k\(number)", 1, on: leader) }
+        let node = try cluster.add(MembershipTests.newcomer(2, settings: settings))
+        let token = cluster.token()
+        let deadline = cluster.now.adding(milliseconds: 60_000)
+        leader.handle(.ask(token, .add(node.node, address: []), deadline: deadline), at: cluster.now)
+        try cluster.run { node.replica?.receivedShare != nil }
+        node.crash()
+        cluster.run(milliseconds: 2 * settings.membership.stepMilliseconds)
+        try node.begin(at: cluster.now)
+        try cluster.run(upTo: 60_000) { leader.commands[token] != nil }
+        #expect(leader.commands[token] == .done)
+    }
+
     @Test("A node that restarts while it unpacks is offered the snapshot again")
     func restarts() throws {
         let joining = try Joining()
@@ -161,13 +180,12 @@ struct LargeSnapshotTests {
         let (cluster, leader) = (joining.cluster, joining.leader)
         try joining.awaitUnpacking()
         for count in [1000, 30] {
-            let base = joining.base
             for _ in 0..<count { _ = cluster.propose(TestOperations.bytes(TestOperations.setUp[0]), on: leader) }
             try joining.write(5)
             leader.handle(.logSpace(spareByteCount: 1000), at: cluster.now)
             let abandoned = leader.notes.filter { if case .catchUpAbandoned = $0 { true } else { false } }
             #expect(abandoned.count == 1)
-            #expect(joining.base != base)
+            if count == 1000 { #expect(joining.base == leader.replica?.newestSnapshot?.id.index, "nothing is kept in vain") }
             joining.node.crash()
             try joining.node.begin(at: cluster.now)
             try joining.awaitUnpacking()

@@ -199,6 +199,10 @@ struct Membership: Sendable {
         let policy = local.settings.membership
         let last = local.core.lastIndex
         let gap = last - progress.match
+        // Only a rejection moves `next` back before the entry that added the node.
+        if progress.match > .zero || progress.next < operation.lastIndex || progress.state == .snapshot {
+            self.operation?.hasAnswered = true
+        }
         let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
         let needed = last.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
         let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
@@ -210,7 +214,9 @@ struct Membership: Sendable {
         let refusal: CommandRefusal
         if elapsed >= policy.catchUpMilliseconds {
             refusal = .didNotCatchUp(node, behind: gap)
-        } else if operation.isPatient, !progress.isActive, progress.match == .zero, elapsed >= policy.stepMilliseconds {
+        } else if operation.isPatient, !progress.isActive, self.operation?.hasAnswered == false,
+            elapsed >= policy.stepMilliseconds
+        {
             // It spoke, and does not hear: the address is not its own.
             refusal = .unreachable(node)
         } else {

@@ -47,6 +47,8 @@ struct MembershipOperation: Sendable {
     var quorumMissedAt: ClockReading?
     /// A node that is counted on must say of all bodies that entries up to this one name that it has them.
     private(set) var bodiesIndex: LogIndex
+    /// The new node has accepted or rejected entries, so its address is right.
+    var hasAnswered = false
     private var hasLogCaughtUp = false
     /// How far towards `bodiesIndex` the new node's reports have come.
     private var reportedIndex = LogIndex.zero

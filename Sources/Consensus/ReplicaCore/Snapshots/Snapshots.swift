@@ -242,9 +242,12 @@ struct Snapshots: Sendable {
         let floor = cutsAll ? snapshotIndex : min(snapshotIndex, logSizes.index(with: policy.keptByteCount))
         guard local.isLeader else { return floor }
         var slowest = floor
-        for peer in local.core.peers where peer.node != local.id && peer.isActive {
+        let bound = min(floor, logSizes.index(with: policy.keptForFollowersByteCountMax))
+        // One that is further behind needs a snapshot anyway.
+        for peer in local.core.peers
+        where peer.node != local.id && peer.isActive && peer.next > max(bound, local.core.baseIndex) {
             slowest = min(slowest, max(peer.match, peer.pendingSnapshot ?? .zero))
         }
-        return max(slowest, min(floor, logSizes.index(with: policy.keptForFollowersByteCountMax)))
+        return max(slowest, bound)
     }
 }
