@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -383,6 +384,23 @@ def test_the_scrub_goes_on_where_it_stopped(own_cluster):
     flip_block(min(bodies(node).items())[1], 0)
     scrub_to_the_last_body()
     assert status(node)["damaged_blocks"] == 0, "the first body is not read again in this round"
+
+
+def test_the_scrub_waits_for_file_descriptors(own_cluster):
+    node = own_cluster(1, replication={"bodies": settings(scrub_period=3600)}).start().nodes[0]
+    make_bucket(node)
+    for number, length in enumerate([2 * MIB, 256 * KIB]):
+        assert put(node, f"/{BUCKET}/{number}", bytes(length)).status == 200
+    assert node.stop() == 0
+    flip_block(max(bodies(node).items())[1], 0)
+    node.start()
+    wait_until(lambda: (status(node) or {}).get("scrub"), 30, "the scrub begins")
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    # The first body takes two seconds.
+    time.sleep(3)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+    wait_until(lambda: (status(node) or {}).get("damaged_blocks"), 30, lambda: status(node))
 
 
 def test_the_scrub_does_not_chase_new_bodies(own_cluster):

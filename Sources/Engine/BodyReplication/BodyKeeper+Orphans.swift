@@ -36,6 +36,8 @@ extension BodyKeeper {
         let (isRestoring, index) = try await reading {
             (try RestoreState(of: $0.snapshot).preparation != nil, $0.applied.index)
         }
+        // A new node receives bodies long before its first state. The first pass still judges what was on the disk at startup.
+        if index == 0, passes.history != nil { return .done }
         if isFirst {
             passes.search = OrphanSearch(
                 replacementCount: replacementCount, index: index, directories: try await store.directories())

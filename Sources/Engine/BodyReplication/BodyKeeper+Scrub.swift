@@ -56,9 +56,7 @@ extension BodyKeeper {
                     pacer = Self.pacer(for: position.totalByteCount, in: period)
                 }
                 scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(position) }
-                if !ledger.withState({ $0.missing[body.id] != nil }), await !verify(body, &pacer) {
-                    ledger.withState { $0.suspectLoss(of: body) }
-                }
+                try await scrub(body, &pacer)
                 try Task.checkCancellation()
                 position.last = body.id
                 position.verifiedByteCount += body.length
@@ -71,6 +69,18 @@ extension BodyKeeper {
         scrubProgress.withLock { $0 = BodyKeeperStatus.Scrub(position) }
         position = ScrubPosition()
         await store.saveScrubPosition(position)
+    }
+
+    /// Waits while clients hold all the files that may be open.
+    private func scrub(_ body: StoredBody, _ pacer: inout Pacer) async throws {
+        while ledger.withState({ $0.missing[body.id] == nil }) {
+            do {
+                if try await !verify(body, &pacer) { ledger.suspectLoss(of: body, isUrgent: false) }
+                return
+            } catch ObjectDataStoreError.tooManyOpenFiles {
+                try await Task.sleep(for: .milliseconds(Self.idleMilliseconds))
+            }
+        }
     }
 
     private static func pacer(for byteCount: UInt64, in period: UInt64) -> Pacer {

@@ -19,6 +19,9 @@ extension BodyKeeper {
             while !Task.isCancelled, let step = ledger.withState({ $0.nextStep(at: BootClock.now) }) {
                 let result = await perform(step, &passes)
                 ledger.withState { $0.finished(result, at: BootClock.now) }
+                if case .findReferences(_, .loss) = step, ledger.withState({ $0.report == .unknown }) {
+                    logger.warning("the file of a body has disappeared; looking for all others")
+                }
             }
         }
     }
@@ -34,7 +37,7 @@ extension BodyKeeper {
             case .delete(let ids): lifetimes.release(ids)
             case .verify(let body):
                 var pacer = Pacer(bytesPerSecond: nil)
-                guard await verify(body, &pacer) else { return .missing([body]) }
+                guard try await verify(body, &pacer) else { return .missing([body]) }
             case .listReferences(let last):
                 let (bodies, index) = try await references(after: last)
                 return .references(bodies, index)

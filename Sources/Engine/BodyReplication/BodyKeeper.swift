@@ -93,7 +93,7 @@ package final class BodyKeeper: BodyFallback {
             count = Int(min(UInt64(count), end - start))
         }
         func refetch(isUrgent: Bool) {
-            if case .missing = error { return ledger.addMissing(body, isUrgent: isUrgent) }
+            if case .missing = error { return ledger.suspectLoss(of: body, isUrgent: isUrgent) }
             ledger.addDamaged(body, isUrgent: isUrgent)
         }
         if damagedBlock == nil {
@@ -146,7 +146,8 @@ package final class BodyKeeper: BodyFallback {
     // MARK: Verifying
 
     /// Reads all of a body and repairs what is damaged, or has the body fetched anew. - Returns: false if it has no file.
-    func verify(_ body: StoredBody, _ pacer: inout Pacer) async -> Bool {
+    /// - Throws: an error that says nothing about the body, such as `.tooManyOpenFiles`.
+    func verify(_ body: StoredBody, _ pacer: inout Pacer) async throws(ObjectDataStoreError) -> Bool {
         var offset: UInt64 = 0
         do throws(ObjectDataStoreError) {
             let reader = try await store.openReader(body)
@@ -176,7 +177,7 @@ package final class BodyKeeper: BodyFallback {
             switch error {
             case .missing: return false
             case .damaged, .failed: ledger.addDamaged(body, isUrgent: false)
-            case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: break
+            case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: throw error
             }
         }
         return true

@@ -41,8 +41,8 @@ package final class BodyLedger: Sendable {
         wakeUp()
     }
 
-    func addMissing(_ body: StoredBody, isUrgent: Bool) {
-        withState { $0.addMissing(body, isUrgent: isUrgent) }
+    func suspectLoss(of body: StoredBody, isUrgent: Bool) {
+        withState { $0.suspectLoss(of: body, isUrgent: isUrgent) }
         wakeUp()
     }
 

@@ -4,8 +4,8 @@ import ReplicaCore
 import Testing
 
 extension BodyLedgerTests {
-    @Test("One lost file makes the node count all of them before it reports a number", arguments: [false, true])
-    func lostFiles(isFoundByScrub: Bool) {
+    @Test("One lost file makes the node count all of them before it reports a number", arguments: ["pass", "scrub", "read"])
+    func lostFiles(foundBy finder: String) {
         var node = Node(pacedCountMax: 2)
         node.refer(to: 1...8)
         _ = node.run(at: 0)
@@ -13,8 +13,8 @@ extension BodyLedgerTests {
         // The pass is already beyond the first of them.
         node.files.subtract([Self.id(1), Self.id(3), Self.id(8)])
         node.reports = []
-        if isFoundByScrub { node.ledger.suspectLoss(of: Self.body(8)) }
-        _ = node.run(at: isFoundByScrub ? 1_000 : 2_000)
+        if finder != "pass" { node.ledger.suspectLoss(of: Self.body(8), isUrgent: finder == "read") }
+        _ = node.run(at: finder == "pass" ? 2_000 : 1_000)
         #expect(node.reports.map(\.missingCount) == [nil, 3, 0])
         #expect(node.files.count == 8)
     }

@@ -8,9 +8,12 @@ extension BodyLedgerState {
 
     private var listsAllMissing: Bool { hasLookedForAll && backlog == nil }
 
-    /// The scrub has found no file. Its references may be hours old, so the keeper checks again.
-    package mutating func suspectLoss(of body: StoredBody) {
-        if listsAllMissing, suspects.count < Self.absentCountMax { suspect(body.id) } else { addMissing(body) }
+    /// The scrub or a reader has found no file. Their references may be hours old, so the keeper checks again.
+    package mutating func suspectLoss(of body: StoredBody, isUrgent: Bool = false) {
+        guard listsAllMissing, missing[body.id] == nil, receptions[body.id] == nil, suspects.count < Self.absentCountMax,
+            !unchecked.contains(body)
+        else { return addMissing(body, isUrgent: isUrgent) }
+        suspect(body.id)
     }
 
     /// Notes which of these should have a file. This comes before the look, during which others may arrive.

@@ -52,7 +52,7 @@ extension Simulation {
     /// A client reads a body: what is not here is asked for at once.
     func readBody(_ body: StoredBody, _ node: SimulatedNode) {
         guard node.bodies[body.id]?.isDamaged ?? true else { return }
-        node.process?.bodies?.ledger.addMissing(body, isUrgent: true)
+        node.process?.bodies?.ledger.suspectLoss(of: body, isUrgent: true)
     }
 
     // MARK: Receptions
