@@ -74,7 +74,10 @@ extension RocksDBDatabase {
         while indices.contains(where: { files(ofFamily: $0).tables.count(where: { $0.level == 0 }) > tableCountMax }) {
             guard !isClosed else { throw .storeIsClosed }
             guard ContinuousClock.now < deadline else {
-                throw KeyValueStoreError(.noSpace, "the store at \(path) is waiting for space to compact its files")
+                throw KeyValueStoreError(
+                    .noSpace,
+                    "the store at \(path) is behind with compacting its files, because of heavy writing or a lack of disk space"
+                )
             }
             usleep(100_000)
         }

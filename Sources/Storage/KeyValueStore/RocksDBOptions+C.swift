@@ -70,6 +70,9 @@ import Glibc
         unsafe rocksdb_options_set_avoid_unnecessary_blocking_io(native, 1)
         unsafe rocksdb_options_set_bytes_per_sync(native, 1 << 20)
         unsafe rocksdb_options_set_level_compaction_dynamic_level_bytes(native, 1)
+        // Each merge of level 0 rewrites the whole next level, so the two should be of similar size. Records compress well, and
+        // four flushes of them take less space than one memtable.
+        unsafe rocksdb_options_set_max_bytes_for_level_base(native, 32 << 20)
         unsafe rocksdb_options_set_compression(native, CInt(rocksdb_lz4_compression))
         unsafe RocksDBLog.install(options.log, in: native)
         unsafe rocksdb_options_set_stats_dump_period_sec(native, 0)
@@ -121,6 +124,9 @@ import Glibc
     private static func configureBlobs(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {
         // A large value is looked up only when another record refers to it, so a filter for the last level would reject nothing.
         unsafe rocksdb_options_set_optimize_filters_for_hits(native, 1)
+        // Here a flush takes 2 to 32 MiB, depending on the values. Level 0 is merged when it reaches either limit.
+        unsafe rocksdb_options_set_max_bytes_for_level_base(native, 128 << 20)
+        unsafe rocksdb_options_set_level0_file_num_compaction_trigger(native, 8)
         unsafe rocksdb_options_set_enable_blob_files(native, 1)
         unsafe rocksdb_options_set_min_blob_size(native, options.blobBytesMin)
         unsafe rocksdb_options_set_blob_file_size(native, 64 << 20)
