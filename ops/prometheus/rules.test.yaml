@@ -178,6 +178,7 @@ tests:
     input_series:
       - {series: 'rustfs_metadata_bodies_missing{job="rustfs-metadata", instance="a"}', values: '0 3x40'}
       - {series: 'rustfs_metadata_bodies_missing{job="rustfs-metadata", instance="joining"}', values: '0 900-10x40'}
+      - {series: 'rustfs_metadata_bodies_repaired_total{job="rustfs-metadata", instance="joining"}', values: '0+10x41'}
     alert_rule_test:
       - {eval_time: 30m, alertname: MetadataBodiesMissing}
       - eval_time: 31m

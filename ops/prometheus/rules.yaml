@@ -118,7 +118,8 @@ groups:
       - alert: MetadataBodiesMissing
         expr: >-
           rustfs_metadata_bodies_missing{job="rustfs-metadata"} > 0
-          unless rustfs_metadata_bodies_missing < min_over_time(rustfs_metadata_bodies_missing[10m] offset 5m)
+          unless (rustfs_metadata_bodies_missing < min_over_time(rustfs_metadata_bodies_missing[10m] offset 5m)
+          and increase(rustfs_metadata_bodies_repaired_total[10m]) > 0)
         for: 30m
         labels:
           severity: warning

@@ -36,7 +36,7 @@ extension BodyKeeper {
         let (isRestoring, index) = try await reading {
             (try RestoreState(of: $0.snapshot).preparation != nil, $0.applied.index)
         }
-        // A new node receives bodies long before its first state. The first pass still judges what was on the disk at startup.
+        // A new node receives bodies long before its first state. The first pass runs anyway, to report an existing hold.
         if index == 0, passes.history != nil { return .done }
         if isFirst {
             passes.search = OrphanSearch(

@@ -24,7 +24,7 @@ extension BodyKeeper {
                 // How long a resumed round has taken is unknown, so the next one does not wait.
                 let elapsed = isResumed ? period : BootClock.now.milliseconds(since: begin)
                 try await Task.sleep(for: .milliseconds(max(Self.idleMilliseconds, period - min(period, elapsed))))
-            } catch is CancellationError {
+            } catch is CancellationError, ObjectDataStoreError.closed {
                 break
             } catch {
                 // A store that is withheld has been reported already.

@@ -114,8 +114,8 @@ package struct ReclaimPolicy: Sendable {
     /// How many bytes may be rewritten for each look, on average, to clear runs.
     var clearingByteCountPerLook: Int { situation == .quiet ? 32 << 20 : 8 << 20 }
 
-    /// The cost of a flush that helps to clear a run in this family, in bytes, or nil if there should be none. Every fourth flush
-    /// makes RocksDB merge level 0 into the next level.
+    /// The cost of a flush that helps to clear a run in this family, in bytes, or nil if there should be none. Every fourth or
+    /// eighth flush makes RocksDB merge level 0 into the next level.
     func costOfFlush(clearing family: Int, of families: [FamilyFiles], isRead: Bool) -> Int? {
         // Even a load of only PUTs deletes a few records. It fills the memtables by itself, and should not pay for more flushes.
         let areDeletionsRare = families[family].memtable.deletionCount < families.sum(\.memtable.entryCount) / 16

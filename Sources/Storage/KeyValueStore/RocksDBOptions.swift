@@ -31,8 +31,9 @@ package struct RocksDBOptions: Sendable {
     package var reservedBytes = 256 << 20
     /// Between two looks for space that can be reclaimed.
     package var reclaimLookMilliseconds = 2000
-    /// Flushes and compactions that run at once. RocksDB starts a second compaction only when it is falling behind.
-    package var backgroundJobs = 3
+    /// Flushes and compactions that run at once. More would allow a second compaction, which could fill the disk while
+    /// `RocksDBReclaimer` lifts the limit on space for its own.
+    package var backgroundJobs = 2
     package var bloomBitsPerKey = 10.0
     /// The share of `writeBufferBytes` that is set aside for each memtable's filter. Records take up some 300 bytes, so this gives each
     /// about as many bits as a table file's filter does.

@@ -103,6 +103,24 @@ struct LargeSnapshotTests {
         #expect(try #require(joining.base) > needed)
     }
 
+    @Test("A join continues if its cancellation is refused")
+    func notCancelled() throws {
+        let cluster = try TestCluster.ready(3)
+        let leader = try #require(cluster.leader)
+        let node = try cluster.add(MembershipTests.newcomer(4))
+        node.holdsLog = true
+        let join = cluster.command(.add(node.node, address: []), on: leader)
+        try cluster.run { leader.replica?.membershipProgress?.step == .catchingUp }
+        cluster.loses = { _ in true }
+        try cluster.run { leader.replica?.local.core.peers.allSatisfy { $0.node == leader.node || !$0.isActive } == true }
+        let removal = cluster.command(.remove(node.node, isForced: false), on: leader)
+        #expect(leader.commands[removal] == .refused(.change(.losesQuorum(active: 1, needed: 2))))
+        cluster.loses = { _ in false }
+        node.releaseLog(at: cluster.now)
+        try cluster.run { leader.commands[join] != nil }
+        #expect(leader.commands[join] == .done)
+    }
+
     @Test("A node that has answered may be away for longer than one with a wrong address")
     func reboots() throws {
         var settings = SnapshotTests.settings

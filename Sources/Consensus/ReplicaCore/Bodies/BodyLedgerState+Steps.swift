@@ -175,7 +175,7 @@ extension BodyLedgerState {
             for body in bodies { countMissing(body, listingUpTo: countMax) }
             if upkeep.duty == .pass { checkForLoss(among: bodies) }
         case (.verify, .missing(let bodies)):
-            for body in bodies { addMissing(body) }
+            for body in bodies { addMissing(body, isUrgent: true) }
             checkForLoss(among: bodies)
         case (.findReferences(let ids, .loss), .lengths(let lengths)): confirmLoss(of: ids, lengths: lengths)
         case (.listReferences(let last), .references(let bodies, let index)):

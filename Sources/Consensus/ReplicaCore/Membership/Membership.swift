@@ -16,6 +16,8 @@ struct Membership: Sendable {
     private static let repeaterCountMax = 16
 
     private(set) var operation: MembershipOperation?
+    /// The join that the current removal cancels. It continues if the removal is refused.
+    private var interruptedJoin: MembershipOperation?
     /// What was applied when this leader first saw that the members are in transition.
     private var transition: LogIndex?
     /// When this leader last looked for members that have moved.
@@ -31,11 +33,11 @@ struct Membership: Sendable {
             return
         }
         do throws(CommandRefusal) {
-            var next = try MembershipOperation(command, caller, local)
+            let next = try MembershipOperation(command, caller, local)
             guard local.isLeader else { throw .notLeader(local.core.leader) }
             if let running = operation {
                 guard running.isCancelled(by: next) else { throw .busy }
-                next.cancelled = running.callers
+                interruptedJoin = running
             }
             operation = next
         } catch {
@@ -108,7 +110,14 @@ struct Membership: Sendable {
             let command = OperatorCommand.changeAddress(member.node, address: member.address)
             local.effects.append(.note(.command(command, by: .configuration, outcome)))
         }
-        local.expect(nil)
+        if let join = interruptedJoin.take(), case .remove(let node) = operation.goal {
+            if case .refused = outcome {
+                self.operation = join
+            } else {
+                join.tell(outcome == .done ? .refused(.notMember(node)) : outcome, &local)
+            }
+        }
+        local.expect(self.operation?.newcomer)
     }
 
     private mutating func move(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
@@ -199,7 +208,7 @@ struct Membership: Sendable {
         let policy = local.settings.membership
         let last = local.core.lastIndex
         let gap = last - progress.match
-        // Only a rejection moves `next` back before the entry that added the node.
+        // A rejection moves `next` back. A learner that an earlier leader added also passes this test, and gets the full time.
         if progress.match > .zero || progress.next < operation.lastIndex || progress.state == .snapshot {
             self.operation?.hasAnswered = true
         }
@@ -293,7 +302,6 @@ struct Membership: Sendable {
     }
 
     mutating func end(_ reason: StopReason, _ local: inout LocalNode) {
-        operation?.tell(.unknown(.stopped(reason)), &local)
-        operation = nil
+        for ended in [operation.take(), interruptedJoin.take()] { ended?.tell(.unknown(.stopped(reason)), &local) }
     }
 }

@@ -33,8 +33,6 @@ struct MembershipOperation: Sendable {
     let command: OperatorCommand
     /// Callers that repeated the command, usually after their time ran out. They get the same outcome.
     var repeaters: [CommandCaller] = []
-    /// The callers of the join that this removal cancels.
-    var cancelled: [CommandCaller] = []
     let goal: Goal
     /// To keep a connection with, besides the members.
     let newcomer: ConfiguredNode?
@@ -106,12 +104,9 @@ struct MembershipOperation: Sendable {
         if index > reportedIndex { (reportedIndex, since) = (index, local.now) }
     }
 
-    var callers: [CommandCaller] { caller.map { [$0] + repeaters } ?? repeaters }
-
     func tell(_ outcome: CommandOutcome, _ local: inout LocalNode) {
-        for caller in callers { local.tell(caller, outcome) }
-        guard case .remove(let node) = goal else { return }
-        for caller in cancelled { local.tell(caller, outcome == .done ? .refused(.notMember(node)) : outcome) }
+        local.tell(caller, outcome)
+        for repeater in repeaters { local.tell(repeater, outcome) }
     }
 
     /// A join can take days, so removing the new node cancels it. That is possible until its promotion is proposed.
