@@ -41,7 +41,8 @@ package protocol File: AnyObject, Sendable {
     /// Makes content and size durable. After a failure nothing is known of what was written since the last success, and
     /// another attempt proves nothing (Linux forgets the error and the pages): give the file up.
     func synchronize() throws(FileSystemError)
-    /// Asks that these bytes begin to move to the disk, so that a later `synchronize` is short. Promises nothing.
+    /// Asks that these bytes begin to move to the disk, so that a later `synchronize` is short, and that those which are
+    /// already there leave the cache. Promises nothing.
     func startWriteback(from offset: UInt64, byteCount: UInt64)
     /// Asks that these bytes begin to come from the disk, so that a later `read` is short. Promises nothing.
     func startReadahead(from offset: UInt64, byteCount: UInt64)

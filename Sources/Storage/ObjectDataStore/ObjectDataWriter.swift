@@ -16,6 +16,9 @@ package final class ObjectDataWriter: Sendable {
     /// The disk is asked to begin writing after so much, so that `finish` waits for no more than that, and what else is written
     /// meanwhile (the log) for hardly more.
     static let writebackByteCount: UInt64 = 1 << 20
+    /// Each request also covers this much of what came before. Pages that have reached the disk then leave the cache, so that an
+    /// upload reuses them instead of evicting the metadata.
+    private static let releaseByteCount: UInt64 = 16 << 20
 
     package let id: BodyID
     /// The file until it is published: this writer's alone, also if another one writes the same body.
@@ -225,7 +228,8 @@ package final class ObjectDataWriter: Sendable {
         }.get()
         let end = batch.offset + UInt64(batch.bytes.readableBytes)
         if end % Self.writebackByteCount == 0 {
-            file.startWriteback(from: end - Self.writebackByteCount, byteCount: Self.writebackByteCount)
+            let byteCount = min(end, Self.releaseByteCount)
+            file.startWriteback(from: end - byteCount, byteCount: byteCount)
         }
         return checksums
     }
@@ -291,6 +295,7 @@ package final class ObjectDataWriter: Sendable {
             let contentEnd = UInt64(BodyFormat.headerByteCount) + body.length
             try file.write(BodyFormat.ending(body, blockChecksums: blockChecksums), at: contentEnd)
             try file.synchronize()
+            if body.length > Self.writebackByteCount { file.startWriteback(from: 0, byteCount: contentEnd) }
             try store.publish(path, as: id)
         }
     }
