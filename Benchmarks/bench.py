@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
+from arguments import scratch_directory
 from cluster_backup import Backup  # noqa: E402
 from cluster_bodies import Bodies  # noqa: E402
 from cluster_controls import Controls  # noqa: E402
@@ -313,7 +314,6 @@ class Bench:
             parts[name]()
 
     def run(self, part):
-        self.directory.mkdir(parents=True, exist_ok=True)
         if part in ("raft", "all"):
             self.raft()
         if part in ("get", "all"):
@@ -354,10 +354,10 @@ def main():
         options.objects = 50_000 if options.quick else 1_000_000
     if options.objects < 10_000 or options.objects % 10_000:
         parser.error("--objects: a multiple of 10,000")
-    bench = Bench(options)
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
-    bench.run(options.part)
-    shutil.rmtree(bench.directory / "data", ignore_errors=True)
+    with scratch_directory(parser, pathlib.Path(options.directory)) as options.directory:
+        bench = Bench(options)
+        bench.run(options.part)
     sys.exit(0 if bench.figures.report() else 1)
 
 

@@ -69,7 +69,8 @@ class Bodies:
                 path = f"/{BUCKET}/large-{number}"
                 disks.append(self.disk())
                 puts.append(self.speed(lambda: clients[0].put_long(path, self.size)))
-                clients[0].get_long(path)
+                for client in clients[:2]:
+                    client.get_long(path)
                 gets.append(self.speed(lambda: clients[0].get_long(path)))
                 remote.append(self.speed(lambda: clients[1].get_long(path)))
                 files = sorted((self.directory / "0" / "metadata" / "mx").glob("*/*/*"), key=lambda file: file.stat().st_mtime)

@@ -21,6 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
+from arguments import scratch_directory
 from clusters import Cluster  # noqa: E402
 from figures import CONNECTIONS, SERVER, finish_load, load, load_command, require_spare_keys, say, start_load  # noqa: E402
 from s3_client import S3Client  # noqa: E402
@@ -131,7 +132,8 @@ def main():
         if not kinds:
             continue
         with contextlib.ExitStack() as stack:
-            directory, objects = pathlib.Path(options.directory), max(KEYS, options.objects)
+            scratch = stack.enter_context(scratch_directory(parser, pathlib.Path(options.directory)))
+            directory, objects = pathlib.Path(scratch), max(KEYS, options.objects)
             this = Side(stack, directory / "this", SERVER, nodes, objects, has_users=options.users)
             other = Side(stack, directory / "other", options.binary.resolve(), nodes, objects, has_users=False)
             for kind in kinds:

@@ -19,6 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
+from arguments import scratch_directory
 from clusters import Cluster  # noqa: E402
 from figures import BINARIES, load, say  # noqa: E402
 from s3_client import S3Client  # noqa: E402
@@ -200,7 +201,7 @@ def main():
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
     options = parser.parse_args()
     table, is_as_before, hot = read_table(), True, set()
-    with CountedCluster(options.directory) as node:
+    with scratch_directory(parser, pathlib.Path(options.directory)) as scratch, CountedCluster(scratch) as node:
         for name, run in paths(node).items():
             if options.only and name not in options.only:
                 continue

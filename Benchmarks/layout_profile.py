@@ -8,7 +8,6 @@ import argparse
 import collections
 import gzip
 import pathlib
-import shutil
 import subprocess
 import sys
 
@@ -16,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
+from arguments import scratch_directory
 from clusters import Cluster  # noqa: E402
 from figures import load  # noqa: E402
 from instructions import BUCKET, KEYS, LINKED, PROFILE, CountedCluster  # noqa: E402
@@ -114,14 +114,10 @@ def main():
     directory = parser.parse_args().directory.resolve()
     if not TOOLS.exists():
         sys.exit("The profile is made on x86-64, with Debian's bolt-19.")
-    functions = rewritable(hot_functions(directory))
-    work = directory / "profile"
-    shutil.rmtree(work, ignore_errors=True)
-    work.mkdir(parents=True)
-    try:
+    with scratch_directory(parser, directory) as scratch:
+        work = pathlib.Path(scratch)
+        functions = rewritable(hot_functions(work))
         PROFILE.write_bytes(gzip.compress(profile(functions, work).encode(), mtime=0))
-    finally:
-        shutil.rmtree(work)
     print(f"{len(functions)} functions in {PROFILE.relative_to(ROOT)}; script/bolt will lay the server out by them")
 
 
