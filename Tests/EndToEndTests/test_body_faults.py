@@ -91,6 +91,47 @@ def test_a_node_that_dies_in_the_middle_of_a_put_gets_the_body_when_it_is_back(c
     assert get(victim, path).body == body
 
 
+@pytest.mark.parametrize("rest", [1, 4 * MIB])
+def test_a_put_outlasts_a_rolling_restart_of_the_other_nodes(cluster, path, rest):
+    receiver, *others = cluster.nodes
+    body = os.urandom(4 * MIB + rest)
+    with PiecewisePut(receiver, path, len(body)) as upload:
+        upload.send(body[:-rest])
+        wait_for_bytes(receiver, 2 * MIB)
+        for node in others:
+            assert node.stop() == 0
+            node.start()
+            cluster.wait_until_ready()
+        upload.send(body[-rest:])
+        assert upload.reply().status == 200
+    assert any(bodies(node) for node in others), "a quorum has it when it is answered"
+    for files in wait_for_same_bodies(cluster.nodes, 1):
+        assert content(*files.values()) == body
+
+
+def test_a_put_waits_for_a_peer_that_is_about_to_connect(cluster, path):
+    receiver, late = followers(cluster)
+    leader, body = cluster.leader(), os.urandom(300_000)
+    assert late.stop() == 0
+    with PiecewisePut(receiver, path, len(body)) as upload:
+        upload.send(body[:-1])
+        wait_until(lambda: half_written(receiver), 30, "the upload has begun")
+        cluster.proxy.apply([{"from": receiver.number, "to": late.number, "hold": True}])
+        try:
+            late.start()
+            cluster.wait_until_ready()
+            before = receiver.log()
+            cluster.proxy.apply([{"from": receiver.number, "to": node.number, "hold": True} for node in (late, leader)],
+                                [(receiver.number, leader.number)])
+            wait_until(lambda: "failed to send a body" in receiver.log().removeprefix(before), 30, receiver.log)
+            upload.send(body[-1:])
+            time.sleep(0.2)
+        finally:
+            cluster.proxy.apply()
+        assert upload.reply().status == 200
+    wait_for_same_bodies(cluster.nodes, 1)
+
+
 def test_the_node_that_receives_dies_and_nothing_half_stored_is_left(cluster, path):
     receiver, other = followers(cluster)
     body = os.urandom(LARGE_BYTES)
@@ -278,6 +319,18 @@ def test_a_damaged_file_is_never_served_and_is_put_right(cluster, path, damage):
         else:
             assert after["repaired"] > before["repaired"]
             assert metric(node, "repaired_total") == after["repaired"]
+
+
+def test_reading_one_lost_file_brings_the_others_back(own_cluster):
+    cluster = own_cluster(replication={"bodies": settings()}).start()
+    node = cluster.nodes[0]
+    make_bucket(node)
+    for key in "abc":
+        assert put(node, f"/{BUCKET}/{key}", bytes(BODY_BYTES)).status == 200
+    for file in wait_for_same_bodies(cluster.nodes, 3)[0].values():
+        file.unlink()
+    assert get(node, f"/{BUCKET}/a").status == 200
+    wait_for_same_bodies(cluster.nodes, 3)
 
 
 def test_a_large_transfer_goes_on_over_many_damaged_blocks(cluster, path):

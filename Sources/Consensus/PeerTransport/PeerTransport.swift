@@ -315,6 +315,8 @@ package final class PeerTransport: @unchecked Sendable {
     /// In which the peer wants to have frames encoded; nil while it is not connected.
     package func version(of node: UInt64) -> UInt16? { peer(node)?.leading?.version }
 
+    package func isConnected(to node: UInt64, lane: PeerLane) -> Bool { peer(node)?.routes[lane].openConnection != nil }
+
     /// Tells the owner something on a turn of its own.
     func tell(_ event: @escaping (any PeerTransportDelegate) -> Void) {
         eventLoop.assumeIsolated().execute { [self] in

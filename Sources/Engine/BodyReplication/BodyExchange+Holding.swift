@@ -9,7 +9,7 @@ package import ReplicaCore
 extension BodyExchange {
     private static let retryMilliseconds: UInt64 = 200
     /// A connection that was lost comes back within that.
-    private static let unreachableMilliseconds: UInt64 = 3_000
+    static let unreachableMilliseconds: UInt64 = 3_000
 
     /// Who the members are now.
     package func members() async -> Configuration {

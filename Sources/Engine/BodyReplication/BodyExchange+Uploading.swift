@@ -67,8 +67,7 @@ extension BodyExchange {
     }
 
     /// Returns when the writer may go on. - Returns: which nodes hold the body durably, if it has waited for a quorum of them.
-    @discardableResult
-    func wait(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError) -> [NodeID] {
+    private func wait(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError) -> [NodeID] {
         let result = await withCheckedContinuation { (writer: OutgoingBody.Writer) in
             loop.execute { [self] in
                 guard uploads[stream] != nil else {
@@ -79,6 +78,25 @@ extension BodyExchange {
             }
         }
         return try result.get()
+    }
+
+    /// As `wait`, but returns nil and ends the stream if it has lost its quorum and a new stream would find one.
+    func waitOrWithdraw(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError)
+        -> [NodeID]?
+    {
+        do { return try await wait(for: condition, stream) } catch {
+            let deadline = BootClock.now.adding(milliseconds: Self.unreachableMilliseconds)
+            while true {
+                let chance = try? await loop.submit { [self] in
+                    let chance = uploads[stream]?.upload.chanceOfResending(isConnected: isConnected)
+                    if chance == .won { change(stream) { $0.withdraw() } }
+                    return chance
+                }.get()
+                if chance == .won { return nil }
+                guard chance == .pending, BootClock.now < deadline, !Task.isCancelled else { throw error }
+                try? await Task.sleep(for: .milliseconds(settings.tickMilliseconds))
+            }
+        }
     }
 
     /// Nothing will refer to the body: all nodes forget what they have taken of it.

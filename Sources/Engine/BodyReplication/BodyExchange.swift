@@ -144,6 +144,8 @@ package final class BodyExchange: @unchecked Sendable {
 
     func flush() { transport.flush() }
 
+    func isConnected(to peer: NodeID) -> Bool { transport.isConnected(to: peer.rawValue, lane: .body) }
+
     /// A frame of the lane. - Returns: false if no peer says such a thing.
     package func received(_ body: ByteBuffer, from peer: PeerIdentity) -> Bool {
         guard !isClosed else { return true }

@@ -10,10 +10,11 @@ import Synchronization
 /// Writes one large body to this node's object-data store and to its peers' at the same time, once.
 ///
 /// Content is gathered into batches that all stores share. `write` returns when a quorum has room for more, `finish` when a quorum holds
-/// the body durably.
+/// the body durably. If too many peers have missed a part of it, `finish` sends it again from this node's file.
 final class ReplicatedBodyWriter: ObjectBodyWriter {
     private let exchange: BodyExchange
     private let onFinish: @Sendable (BodyID, _ holders: [NodeID]) -> Void
+    private let requirement: BodyUpload.Requirement
     private let local: ObjectDataWriter
     private let stream: BodyMessage.Stream
     /// It writes a body that may be there already: what there was stays when it is aborted.
@@ -26,12 +27,15 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         var length: UInt64 = 0
         var blockChecksums: [UInt32] = []
         var uncheckedByteCount = 0
-        var hasLocalFailed = false
+        var localFailure: EngineError?
+        /// The stream has ended, and only this node takes the rest.
+        var isWithdrawn = false
         var hasEnded = false
     }
 
     /// After so many bytes it is asked again what space this node has left.
     private static let spaceCheckByteCount = 4 << 20
+    private static let resendCountMax = 3
 
     /// - Parameter id: of a body that was written before, with the same content; nil: a new one.
     /// - Throws: `.noSpace`, `.unavailable`, `.ioError`.
@@ -53,6 +57,7 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         }
         self.exchange = exchange
         self.onFinish = onFinish
+        self.requirement = requirement
         self.local = local
         state = Mutex(State())
     }
@@ -77,7 +82,7 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
 
     private func send(_ batch: ByteBuffer) async throws(EngineError) {
         exchange.send(batch, on: stream)
-        if !state.withLock({ $0.hasLocalFailed }) {
+        if state.withLock({ $0.localFailure == nil }) {
             do throws(EngineError) {
                 let isCheckDue = state.withLock { state in
                     state.uncheckedByteCount += batch.readableBytes
@@ -92,12 +97,42 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
                 await localFailed(error)
             }
         }
-        try await exchange.wait(for: .room, stream)
+        _ = try await wait(for: .room)
+    }
+
+    /// - Returns: nil if the body has to be sent again.
+    private func wait(for condition: BodyUpload.Condition) async throws(EngineError) -> [NodeID]? {
+        let (isWithdrawn, localFailure) = state.withLock { ($0.isWithdrawn, $0.localFailure) }
+        if !isWithdrawn, let holders = try await exchange.waitOrWithdraw(for: condition, stream) { return holders }
+        if let localFailure { throw localFailure }
+        state.withLock { $0.isWithdrawn = true }
+        return nil
+    }
+
+    /// - Returns: the holders, or nil if the body has to be sent yet again.
+    private func resend(_ body: StoredBody, tableChecksum: UInt32) async throws(EngineError) -> [NodeID]? {
+        let reader: ObjectDataReader
+        do { reader = try await exchange.store.openReader(body) } catch { throw EngineError(error) }
+        let stream = try await exchange.begin(body.id, requirement)
+        var offset: UInt64 = 0
+        while offset < body.length {
+            let batch: ByteBuffer
+            do { batch = try await reader.read(at: offset, maxByteCount: ObjectDataWriter.batchByteCount) } catch {
+                throw EngineError(error)
+            }
+            offset += UInt64(batch.readableBytes)
+            exchange.send(batch, on: stream)
+            exchange.acceptedHere(stream)
+            guard try await exchange.waitOrWithdraw(for: .room, stream) != nil else { return nil }
+        }
+        exchange.finish(stream, tableChecksum: tableChecksum)
+        exchange.durableHere(stream)
+        return try await exchange.waitOrWithdraw(for: .quorum, stream)
     }
 
     /// The others go on without this node's disk, if they are enough.
     private func localFailed(_ error: EngineError) async {
-        state.withLock { $0.hasLocalFailed = true }
+        state.withLock { $0.localFailure = error }
         exchange.failedHere(stream, error.code == .noSpace ? .noSpace : .storage)
         await local.abort()
     }
@@ -109,7 +144,7 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         if let last { try await send(last) }
         let (length, tableChecksum) = state.withLock { ($0.length, BodyFormat.tableChecksum($0.blockChecksums)) }
         exchange.finish(stream, tableChecksum: tableChecksum)
-        if !state.withLock({ $0.hasLocalFailed }) {
+        if state.withLock({ $0.localFailure == nil }) {
             do throws(ObjectDataStoreError) {
                 _ = try await local.finish(expectingTableChecksum: tableChecksum)
                 exchange.durableHere(stream)
@@ -117,9 +152,15 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
                 await localFailed(EngineError(error))
             }
         }
-        onFinish(local.id, try await exchange.wait(for: .quorum, stream))
+        let body = StoredBody(id: local.id, length: length)
+        var holders = try await wait(for: .quorum)
+        for _ in 0..<Self.resendCountMax where holders == nil { holders = try await resend(body, tableChecksum: tableChecksum) }
+        guard let holders else {
+            throw EngineError(.unavailable, "the connections to other nodes keep breaking while the body is sent")
+        }
+        onFinish(local.id, holders)
         state.withLock { $0.hasEnded = true }
-        return StoredBody(id: local.id, length: length)
+        return body
     }
 
     func abort() async {

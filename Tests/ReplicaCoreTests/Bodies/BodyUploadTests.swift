@@ -51,6 +51,22 @@ import Testing
         #expect(upload.replicas[0].phase == .failed(.storage))
     }
 
+    @Test("Sending again helps only where a connection broke", arguments: ["connection", "stall", "space", "own disk"])
+    func resending(after fault: String) {
+        var upload = Self.upload()
+        upload.send(byteCount: 10, at: Self.at(0))
+        for node: UInt64 in [1, 4] { upload.accepted(10, by: NodeID(node), at: Self.at(0)) }
+        if fault == "stall" { upload.tick(after: 1_000, at: Self.at(1_000)) }
+        if fault == "own disk" { upload.failed(on: NodeID(1), .storage) }
+        for node: UInt64 in [2, 3] { upload.failed(on: NodeID(node), fault == "space" ? .noSpace : .unreachable) }
+        #expect(upload.chanceOfResending { _ in true } == (fault == "connection" ? .won : .lost))
+        #expect(upload.chanceOfResending { $0 == NodeID(4) } == (fault == "connection" ? .pending : .lost))
+        _ = upload.takeActions()
+        upload.withdraw()
+        let actions = upload.takeActions()
+        #expect(actions == [.abort(NodeID(4)), .end])
+    }
+
     @Test("The others may still get there when the writer has gone on")
     func late() {
         var upload = Self.upload()

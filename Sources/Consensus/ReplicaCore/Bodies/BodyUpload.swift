@@ -34,6 +34,7 @@ package struct BodyUpload: Sendable {
         package fileprivate(set) var phase = Phase.receiving
         /// When it last took something, or was given something after it had taken all.
         fileprivate var movedAt: ClockReading
+        fileprivate var hasStalled = false
     }
 
     /// What the writer of the client's bytes waits for.
@@ -129,6 +130,21 @@ package struct BodyUpload: Sendable {
         actions.append(.end)
     }
 
+    /// Whether an upload that has lost its quorum would find one if it were sent again. It is pending until enough peers reconnect.
+    ///
+    /// During a rolling restart, a quorum is up at every moment, but no peer may have received the whole body.
+    package func chanceOfResending(isConnected: (NodeID) -> Bool) -> VoteResult {
+        guard !replicas.contains(where: { $0.node == node && $0.phase.failure != nil }) else { return .lost }
+        return vote { replica in
+            guard let failure = replica.phase.failure else { return true }
+            guard failure == .unreachable, !replica.hasStalled else { return false }
+            return isConnected(replica.node) ? true : nil
+        }
+    }
+
+    /// The body will be sent again. Peers are not told to discard it, because that might delete the second copy.
+    package mutating func withdraw() { actions += receivers.map { .abort($0) } + [.end] }
+
     // MARK: The replicas
 
     /// The replica's store has taken that many bytes.
@@ -162,6 +178,7 @@ package struct BodyUpload: Sendable {
             (isFinishing || replica.accepted < sent)
                 && now.milliseconds(since: replica.movedAt) >= settings.stallMilliseconds
         }
+        change({ stalled.contains($0) }) { $0.hasStalled = true }
         giveUp(stalled.map(\.node), nil)
         // A write that a quorum has room for waits for the others.
         if waiting == .room, hasRoom { patience -= min(patience, milliseconds) }
