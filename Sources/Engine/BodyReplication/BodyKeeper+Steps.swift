@@ -37,7 +37,13 @@ extension BodyKeeper {
             case .delete(let ids): lifetimes.release(ids)
             case .verify(let body):
                 var pacer = Pacer(bytesPerSecond: nil)
-                guard try await verify(body, &pacer) else { return .missing([body]) }
+                do throws(ObjectDataStoreError) {
+                    guard try await verify(body, &pacer) else { return .missing([body]) }
+                } catch {
+                    guard case .tooManyOpenFiles = error else { throw error }
+                    try await Task.sleep(for: .milliseconds(100))
+                    ledger.withState { $0.suspect(body.id) }
+                }
             case .listReferences(let last):
                 let (bodies, index) = try await references(after: last)
                 return .references(bodies, index)

@@ -88,6 +88,6 @@ extension ReplicationStatus.Node {
         self.init(
             id: peer.id, address: peer.address, role: role, health: health, appliedIndex: peer.appliedIndex,
             lagEntryCount: peer.lagEntries, lag: peer.lagMilliseconds.map { .milliseconds($0) },
-            missingBodyCount: peer.bodies?.missingCount, problems: peer.problems.map(\.name))
+            missingBodyCount: peer.knownBodies?.missingCount, problems: peer.problems.map(\.name))
     }
 }

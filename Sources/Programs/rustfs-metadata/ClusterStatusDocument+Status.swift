@@ -13,8 +13,7 @@ extension ClusterStatusDocument {
             appliedIndex: status.applied.index, lastIndex: status.lastIndex, version: status.version,
             supportedVersion: status.supportedVersion, digest: status.applied.digest.hexadecimal,
             nodes: status.peers.map { peer in
-                // A node without a state does not know yet which bodies it needs.
-                let report = peer.appliedIndex == 0 ? nil : peer.bodies
+                let report = peer.knownBodies
                 return Node(
                     id: peer.id, address: peer.address, role: peer.role.rawValue, status: peer.status.rawValue,
                     appliedIndex: peer.appliedIndex, lagEntries: peer.lagEntries, lagMs: peer.lagMilliseconds,

@@ -12,7 +12,7 @@ struct LargeSnapshotTests {
         let node: TestNode
         let token: RequestToken
 
-        init(_ adjust: (inout ReplicaSettings) -> Void = { _ in }) throws {
+        init(keyCount: Int = 30, _ adjust: (inout ReplicaSettings) -> Void = { _ in }) throws {
             var settings = SnapshotTests.settings
             settings.snapshots.unpackingBytesPerSecondMin = 1
             settings.raft.messageByteCountMax = 300
@@ -20,7 +20,7 @@ struct LargeSnapshotTests {
             adjust(&settings)
             cluster = try TestCluster.ready(1, settings: settings)
             leader = cluster.nodes[0]
-            for number in 0..<30 { try cluster.putAndWait("k\(number)", 1, on: leader) }
+            for number in 0..<keyCount { try cluster.putAndWait("k\(number)", 1, on: leader) }
             node = try cluster.add(MembershipTests.newcomer(2, settings: settings))
             node.holdsUnpacking = true
             token = cluster.command(.add(node.node, address: []), on: leader)
@@ -210,6 +210,29 @@ struct LargeSnapshotTests {
         }
         joining.node.releaseUnpacking(at: cluster.now)
         try joining.expectJoined()
+    }
+
+    @Test("A large store is checked from a checkpoint, unless there is no room for one")
+    func check() {
+        let check = StoreCheck(number: 1, isPaced: true, isOfFreshStore: true)
+        #expect(check.outcome(recordCount: 1e3, live: { .sound }, checkpoint: { .damaged("file") }) == .sound)
+        #expect(check.outcome(recordCount: 1e8, live: { .sound }, checkpoint: { .damaged("file") }) == .damaged("file"))
+        #expect(check.outcome(recordCount: 1e8, live: { .sound }, checkpoint: { .failed("full") }) == .sound)
+    }
+
+    @Test("Entries before the snapshot are cut before a transfer is given up for lack of space")
+    func cutsFirst() throws {
+        let joining = try Joining(keyCount: 400) {
+            ($0.snapshots.keptByteCount, $0.snapshots.spacingMilliseconds) = (20_000, 0)
+            $0.membership.catchUpMilliseconds = 60_000
+        }
+        try joining.awaitUnpacking()
+        let (cluster, leader) = (joining.cluster, joining.leader)
+        try joining.write(40)
+        let base = try #require(joining.base)
+        leader.handle(.logSpace(spareByteCount: 1000), at: cluster.now)
+        #expect(try #require(joining.base) > base)
+        #expect(!leader.notes.contains { if case .catchUpAbandoned = $0 { true } else { false } })
     }
 
     @Test("Reusable segments count as spare, and are given back before large bodies are refused")

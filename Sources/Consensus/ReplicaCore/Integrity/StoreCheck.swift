@@ -12,6 +12,22 @@ package struct StoreCheck: Hashable, Sendable {
     package var isPaced: Bool
     /// The store has just been opened, so that its cache cannot hide damage on the disk.
     package var isOfFreshStore: Bool
+
+    /// A paced check of a larger store takes more than a minute.
+    private static let liveRecordCountMax = 4_000_000.0
+
+    package init(number: UInt64, isPaced: Bool, isOfFreshStore: Bool) {
+        (self.number, self.isPaced, self.isOfFreshStore) = (number, isPaced, isOfFreshStore)
+    }
+
+    /// Chooses what to read. Reading the live store also works on a full disk. But until that ends, compactions cannot drop any
+    /// deleted key or expired change, which would slow listings down for hours after a large store has started.
+    package func outcome(recordCount: Double, live: () -> Outcome, checkpoint: () -> Outcome) -> Outcome {
+        guard isOfFreshStore else { return checkpoint() }
+        guard isPaced, recordCount > Self.liveRecordCountMax else { return live() }
+        let outcome = checkpoint()
+        return if case .failed = outcome { live() } else { outcome }
+    }
 }
 
 /// What a node has found out about its own store, and what follows from that.

@@ -38,6 +38,8 @@ package struct RaftNodeStatus: Sendable {
         package var lagMilliseconds: UInt64?
         /// What it lacks of the bodies, as it said last. Nil: it has not said.
         package var bodies: BodyReport?
+        /// A node without a state does not know yet which bodies it needs.
+        package var knownBodies: BodyReport? { appliedIndex == 0 ? nil : bodies }
         /// On its disk, as it said last.
         package var freeByteCount: UInt64?
         /// Why it is not healthy.

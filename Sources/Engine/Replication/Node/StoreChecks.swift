@@ -14,8 +14,6 @@ final class StoreChecks: Sendable {
     private static let restFactor = 9
     /// The check needs the filters of several files at a time.
     private static let cacheByteCount = 64 << 20
-    /// A paced check of a larger store takes more than a minute.
-    private static let liveRecordCountMax = 4_000_000.0
 
     private let thread = NIOThreadPool(numberOfThreads: 1)
     /// Of the check that is wanted; 0: none is.
@@ -31,16 +29,12 @@ final class StoreChecks: Sendable {
         number.store(check.number, ordering: .relaxed)
         thread.submit { [self] state in
             guard case .active = state, isWanted(check) else { return }
-            let outcome = Self.readsLiveStore(store(), check) ? read(store(), check) : readFiles(of: store(), check, storage)
+            let recordCount = store().statistics().filter { $0.name == "keys_estimate" }.map(\.value).max() ?? 0
+            let outcome = check.outcome(
+                recordCount: recordCount, live: { read(store(), check) }, checkpoint: { readFiles(of: store(), check, storage) }
+            )
             if isWanted(check) { done(outcome) }
         }
-    }
-
-    /// That needs no checkpoint, so it also works on a full disk. But until it ends, compactions cannot drop any deleted key or
-    /// expired change, which would slow listings down for hours after a large store has started.
-    private static func readsLiveStore(_ store: RocksDBStore, _ check: StoreCheck) -> Bool {
-        let isLarge = store.statistics().contains { $0.name == "keys_estimate" && $0.value > liveRecordCountMax }
-        return check.isOfFreshStore && !(check.isPaced && isLarge)
     }
 
     private func read(_ store: RocksDBStore, _ check: StoreCheck) -> StoreCheck.Outcome {
