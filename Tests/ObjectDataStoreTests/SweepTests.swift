@@ -134,6 +134,23 @@ import Testing
         }
     }
 
+    @Test(
+        "Any number of files that moves have left is deleted, except during a hold or if a body has come back",
+        arguments: [false, true])
+    func moved(isHeld: Bool) async throws {
+        try await StoreFixture.run { fixture in
+            let earlier = try fixture.open()
+            let (back, gone) = (try await earlier.store([1]).id, try await earlier.store([1]).id)
+            for _ in 0..<40 { _ = try await earlier.store([1]) }
+            if isHeld { try ObjectDataStore.holdOrphans(in: StoreFixture.root, fileSystem: fixture.disk) }
+            let store = try fixture.open()
+            store.keepFiles { $0 == back }
+            let report = try await store.sweep(isReferenced: { ids in ids.map { _ in false } }, hasMoved: { _ in true })
+            #expect(report.deletedCount == (isHeld ? 0 : 41))
+            #expect(try await store.keeps([back, gone]) == [true, isHeld])
+        }
+    }
+
     @Test("A hold keeps even one orphan, and ends by itself when the metadata refers to every body")
     func holdEnds() async throws {
         try await StoreFixture.run { fixture in

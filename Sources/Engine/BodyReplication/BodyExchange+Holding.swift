@@ -1,12 +1,22 @@
 package import BodyIdentity
+import Engines
+import KeyValueStore
+import MetadataState
 import NIOCore
 import ObjectDataStore
 package import Raft
 package import ReplicaCore
 
-/// Who holds what, while a replacement of the state is prepared: the next state names bodies that this one need not name, so that no ledger knows
-/// of them.
+/// Asks the members which bodies they have and will not delete. A restore needs that for the bodies of the next state, and a move
+/// back before it releases the copy in the outside store.
 extension BodyExchange {
+    /// What must hold on a member before it answers.
+    enum Promise: Sendable {
+        case restore(RestoreID)
+        /// Its view includes this entry.
+        case applied(UInt64)
+    }
+
     private static let retryMilliseconds: UInt64 = 200
     /// A connection that was lost comes back within that.
     static let unreachableMilliseconds: UInt64 = 3_000
@@ -30,7 +40,7 @@ extension BodyExchange {
         let deadline = BootClock.now.adding(milliseconds: milliseconds)
         return await withTaskGroup(of: (NodeID, [Bool]?).self) { group in
             for member in members {
-                group.addTask { [self] in (member, await patientlyAsk(member, ids, restore, until: deadline)) }
+                group.addTask { [self] in (member, await patientlyAsk(member, ids, .restore(restore), until: deadline)) }
             }
             var answers: [(node: NodeID, holds: [Bool])] = []
             for await (node, holds) in group {
@@ -40,13 +50,40 @@ extension BodyExchange {
         }
     }
 
+    /// From now on, no file is deleted that the newest view needs.
+    func follow(_ publication: EnginePublication) {
+        store.keepFiles { id in
+            guard let view = try? publication.view() else { return true }
+            if view.outside == nil { return false }
+            return (try? MetadataReader(view.snapshot, tier: .all).needsFile(of: id)) ?? true
+        }
+        loop.execute { [self] in self.publication = publication }
+    }
+
+    /// See `BodyStore.findKeepers`. Takes at most `BodyMessage.holdsCountMax` ids.
+    func keepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
+        let configuration = await members()
+        let deadline = BootClock.now.adding(milliseconds: 2 * settings.readMilliseconds)
+        return await withTaskGroup(of: (NodeID, [Bool]?).self, returning: [[UInt64]?].self) { group in
+            for member in configuration.members {
+                group.addTask { [self] in (member, await patientlyAsk(member, ids, .applied(index), until: deadline)) }
+            }
+            var keepers = [[NodeID]](repeating: [], count: ids.count)
+            for await (node, answers) in group {
+                for place in ids.indices where answers?[place] == true { keepers[place] = (keepers[place] + [node]).sorted() }
+                if keepers.allSatisfy({ configuration.isQuorum(holders: $0) }) { group.cancelAll() }
+            }
+            return keepers.map { configuration.isQuorum(holders: $0) ? $0.map(\.rawValue) : nil }
+        }
+    }
+
     /// - Returns: nil: it has not said.
     private func patientlyAsk(
-        _ member: NodeID, _ ids: [BodyID], _ restore: RestoreID, until deadline: ClockReading
+        _ member: NodeID, _ ids: [BodyID], _ promise: Promise, until deadline: ClockReading
     ) async -> [Bool]? {
         let begin = BootClock.now
         while !Task.isCancelled {
-            switch member == node ? await look(for: ids, restore) : await ask(member, ids, restore) {
+            switch member == node ? await look(for: ids, promise) : await ask(member, ids, promise) {
             case .success(let answers): return answers.count == ids.count ? answers : nil
             case .failure(.unreachable):
                 guard BootClock.now < min(deadline, begin.adding(milliseconds: Self.unreachableMilliseconds)) else {
@@ -59,8 +96,15 @@ extension BodyExchange {
         return nil
     }
 
-    private func ask(_ peer: NodeID, _ ids: [BodyID], _ restore: RestoreID) async -> Result<[Bool], BodyFailure> {
-        await withCheckedContinuation { caller in ask(peer, for: .holds(caller)) { .holds(request: $0, restore, ids) } }
+    private func ask(_ peer: NodeID, _ ids: [BodyID], _ promise: Promise) async -> Result<[Bool], BodyFailure> {
+        await withCheckedContinuation { caller in
+            ask(peer, for: .holds(caller)) { number in
+                switch promise {
+                case .restore(let restore): .holds(request: number, restore, ids)
+                case .applied(let index): .keeps(request: number, index: index, ids)
+                }
+            }
+        }
     }
 
     func answered(_ number: UInt64, by peer: NodeID, _ answers: [Bool]) {
@@ -72,16 +116,24 @@ extension BodyExchange {
     // MARK: Serving
 
     /// What this node has; `.busy` where it may still delete some.
-    private func look(for ids: [BodyID], _ restore: RestoreID) async -> Result<[Bool], BodyFailure> {
-        guard hold.isInForce(for: restore) else { return .failure(.busy) }
-        do throws(ObjectDataStoreError) { return .success(try await store.contains(ids)) } catch {
-            return .failure(BodyFailure(error))
-        }
+    private func look(for ids: [BodyID], _ promise: Promise) async -> Result<[Bool], BodyFailure> {
+        do throws(ObjectDataStoreError) {
+            switch promise {
+            case .restore(let restore):
+                guard hold.isInForce(for: restore) else { return .failure(.busy) }
+                return .success(try await store.contains(ids))
+            case .applied(let index):
+                // A damaged store has no view. Its node promises nothing, because it will get another state.
+                let applied = try? await loop.submit { [self] in try publication?.view().applied.index }.get()
+                guard let applied, applied >= index else { return .failure(.busy) }
+                return .success(try await store.keeps(ids))
+            }
+        } catch { return .failure(BodyFailure(error)) }
     }
 
-    func serve(_ request: UInt64, _ restore: RestoreID, _ ids: [BodyID], to peer: NodeID) {
+    func serve(_ request: UInt64, _ promise: Promise, _ ids: [BodyID], to peer: NodeID) {
         Task { [self] in
-            let result = await look(for: ids, restore)
+            let result = await look(for: ids, promise)
             loop.execute { [self] in
                 switch result {
                 case .success(let answers): send(.held(request: request, answers), to: peer)

@@ -39,6 +39,8 @@ package final class BodyExchange: @unchecked Sendable {
     var receptions: [BodyReceptionKey: BodyReception] = [:]
     var requests: [UInt64: PendingRequest] = [:]
     var served = ServedBodies()
+    /// Nil until the files are protected by it (`follow`).
+    var publication: EnginePublication?
     /// Peers that have left a read without an answer and said nothing since: the others are asked first.
     var silentPeers: Set<NodeID> = []
     /// Of streams and requests. Begins anywhere: what is on its way belongs to no later start of the process.
@@ -175,7 +177,8 @@ package final class BodyExchange: @unchecked Sendable {
             serve(request, id, offset, byteCount, to: sender)
         case .bytes(let answer): answered(answer, by: sender)
         case .readFailed(let request, let failure): failed(request, by: sender, failure)
-        case .holds(let request, let restore, let ids): serve(request, restore, ids, to: sender)
+        case .holds(let request, let restore, let ids): serve(request, .restore(restore), ids, to: sender)
+        case .keeps(let request, let index, let ids): serve(request, .applied(index), ids, to: sender)
         case .held(let request, let answers): answered(request, by: sender, answers)
         }
         return true

@@ -1,5 +1,6 @@
 import BodyIdentity
 import Engines
+import KeyValueStore
 import Logging
 import MetadataState
 import ObjectDataStore
@@ -57,9 +58,18 @@ extension BodyKeeper {
         return try await concludeSearch(&passes)
     }
 
+    /// Files of bodies that have moved to an outside store are no orphans, and are released here.
     private func unreferenced(among ids: [BodyID]) async throws -> [BodyID] {
         try Task.checkCancellation()
-        return zip(ids, try await lengths(of: ids)).filter { $0.1 == nil }.map(\.0)
+        let unneeded = zip(ids, try await lengths(of: ids)).filter { $0.1 == nil }.map(\.0)
+        if unneeded.isEmpty { return [] }
+        let moved = try await reading { view in
+            Set(try unneeded.filter { try MetadataReader(view.snapshot, tier: .all).bodyReference($0)?.isLocal == false })
+        }
+        // A hold means that the state is in doubt, including what it says about moves.
+        guard !moved.isEmpty, try await !store.isHolding() else { return unneeded }
+        lifetimes.release(Array(moved))
+        return unneeded.filter { !moved.contains($0) }
     }
 
     private func concludeSearch(_ passes: inout OrphanPasses) async throws -> BodyStepResult {

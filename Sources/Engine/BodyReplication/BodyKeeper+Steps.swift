@@ -69,26 +69,17 @@ extension BodyKeeper {
 
     // MARK: References and files
 
-    /// The next bodies that the newest view refers to, in the order of their ids, and the last entry that it shows.
+    /// The next local bodies that the newest view refers to, in the order of their ids, and an entry that it shows.
     func references(after last: BodyID?) async throws -> (bodies: [StoredBody], index: LogIndex) {
-        try await reading { view in
-            // The key itself is excluded: no id has a byte more.
-            let start = last.map { KeySchema.body($0) + [0] }
-            let cursor = try view.snapshot.makeCursor(in: KeySchema.bodies, from: start, to: nil, tier: .all)
-            try cursor.seekToFirst()
-            var bodies: [StoredBody] = []
-            while cursor.isValid, bodies.count < Self.batchCount {
-                let id = cursor.withKey { KeySchema.bodyID(in: $0) }
-                let reference: Result<BodyReference, RecordDamage> = cursor.withValue { value in
-                    do throws(RecordDamage) { return .success(try BodyReference.decode(value)) } catch {
-                        return .failure(error)
-                    }
-                }
-                guard let id else { throw RecordDamage("BodyReference", "its key is malformed") }
-                bodies.append(StoredBody(id: id, length: try reference.get().length))
-                try cursor.next()
+        var (cursor, index) = (last, UInt64.max)
+        while true {
+            let (page, applied) = try await reading { [cursor] view in
+                let reader = MetadataReader(view.snapshot, tier: .all)
+                return (try reader.localBodies(after: cursor, recordCountMax: Self.batchCount), view.applied.index)
             }
-            return (bodies, LogIndex(view.applied.index))
+            (cursor, index) = (page.next, min(index, applied))
+            if !page.bodies.isEmpty || cursor == nil { return (page.bodies, LogIndex(index)) }
+            try Task.checkCancellation()
         }
     }
 
@@ -103,14 +94,15 @@ extension BodyKeeper {
         }
     }
 
-    /// How long each body is by the newest view, or by a restore that some replica has not applied yet; nil without a reference.
+    /// How long each body is by the newest view, or by a restore that some replica has not applied yet; nil unless it is local.
     func lengths(of ids: [BodyID]) async throws -> [UInt64?] {
         try await reading { view in
             let files = try RestoreState(of: view.snapshot).unsettled.map(\.file)
             return try ids.map { id in
                 let reference = try StoredRecords.read(
                     view.snapshot, KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)
-                return reference?.length ?? files.first { $0.id == id }?.length
+                if let reference, reference.isLocal { return reference.length }
+                return files.first { $0.id == id }?.length
             }
         }
     }

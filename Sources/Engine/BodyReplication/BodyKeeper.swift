@@ -45,6 +45,7 @@ package final class BodyKeeper: BodyFallback {
         logger = exchange.logger
         self.onReport = onReport
         self.abandon = abandon
+        exchange.follow(publication)
     }
 
     package func start(on loop: any EventLoop) {

@@ -41,6 +41,10 @@ package enum BodyMessage: Sendable, Hashable {
     /// For each of the bodies that were asked for. Else `readFailed` answers.
     case held(request: UInt64, [Bool])
 
+    // While bodies move back from an outside store (cluster version 12).
+    /// Which of these bodies the receiver keeps. It answers with `held` once it has applied that entry.
+    case keeps(request: UInt64, index: UInt64, [BodyID])
+
     package static let streamCountMax = 65_536
     package static let discardCountMax = 1_000
     package static let holdsCountMax = 1_000
@@ -101,6 +105,7 @@ extension BodyMessage {
         case readFailed = 12
         case holds = 13
         case held = 14
+        case keeps = 15
     }
 
     /// The message, and what follows it in memory of its own.
@@ -153,6 +158,11 @@ extension BodyMessage {
             head.write(.holds, request)
             head.writeInteger(restore.low, endianness: .little)
             head.writeInteger(restore.high, endianness: .little)
+            head.writeInteger(UInt32(ids.count), endianness: .little)
+            for id in ids { head.write(id) }
+        case .keeps(let request, let index, let ids):
+            head.write(.keeps, request)
+            head.writeInteger(index, endianness: .little)
             head.writeInteger(UInt32(ids.count), endianness: .little)
             for id in ids { head.write(id) }
         case .held(let request, let answers):
@@ -223,10 +233,8 @@ private struct BodyMessageReader {
         case .holds:
             let low: UInt64 = try read()
             let restore = RestoreID(high: try read(), low: low)
-            let count = try count(UInt64(try read() as UInt32), max: BodyMessage.holdsCountMax, elementByteCount: 16)
-            var ids: [BodyID] = []
-            for _ in 0..<count { ids.append(try readID()) }
-            return .holds(request: first, restore, ids)
+            return .holds(request: first, restore, try readIDs())
+        case .keeps: return .keeps(request: first, index: try read(), try readIDs())
         case .held:
             let count = try count(UInt64(try read() as UInt32), max: BodyMessage.holdsCountMax, elementByteCount: 1)
             var answers: [Bool] = []
@@ -272,6 +280,13 @@ private struct BodyMessageReader {
 
     private mutating func readID() throws(DecodingFault) -> BodyID {
         BodyID(origin: try read(), sequence: try read())
+    }
+
+    private mutating func readIDs() throws(DecodingFault) -> [BodyID] {
+        let count = try count(UInt64(try read() as UInt32), max: BodyMessage.holdsCountMax, elementByteCount: 16)
+        var ids: [BodyID] = []
+        for _ in 0..<count { ids.append(try readID()) }
+        return ids
     }
 
     /// A length or a place in a body.

@@ -21,6 +21,8 @@ package final class ReplicatedBodyStore: BodyStore {
     package var lifetimes: BodyLifetimes { keeper.lifetimes }
     package var heldCount: Int { keeper.store.heldCount }
 
+    package func makeBodyID() -> BodyID { keeper.store.makeID() }
+
     package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter {
         try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil) { [self] id, nodes in
             holders.withLock { $0[id] = nodes.map(\.rawValue) }
@@ -30,6 +32,19 @@ package final class ReplicatedBodyStore: BodyStore {
     /// A writer for a restore, which asks the members for their bodies itself. `id` is nil for a new body.
     package func makeWriter(restoring id: BodyID?) async throws(EngineError) -> any ObjectBodyWriter {
         try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { _, _ in }
+    }
+
+    package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
+        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: id) { _, _ in }
+    }
+
+    package func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
+        await keeper.exchange.keepers(of: ids, asOf: index)
+    }
+
+    package func abandonReturn(of ids: [BodyID]) {
+        keeper.exchange.discardEverywhere(ids)
+        lifetimes.release(ids)
     }
 
     package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {

@@ -79,6 +79,7 @@ package struct LifecyclePreviewDocument: Codable, Sendable {
         case deleteVersion = "delete_version"
         case removeDeleteMarker = "remove_delete_marker"
         case abortUpload = "abort_upload"
+        case transition
     }
 
     package struct Item: Codable, Sendable {
@@ -87,6 +88,7 @@ package struct LifecyclePreviewDocument: Codable, Sendable {
         package var versionId: String?
         package var bytes: UInt64
         package var rule: String
+        package var storageClass: String?
 
         package init(_ action: Action, key: String, versionId: String?, bytes: UInt64, rule: String) {
             (self.action, self.key, self.versionId, self.bytes, self.rule) = (action, key, versionId, bytes, rule)
@@ -96,6 +98,7 @@ package struct LifecyclePreviewDocument: Codable, Sendable {
     package var at: String
     package var items: [Item] = []
     package var totals = LifecycleDocument.Totals()
+    package var transitions: UInt64?
     package var scanned: UInt64 = 0
     package var locked: UInt64 = 0
     package var disabledRules = 0
@@ -107,6 +110,7 @@ package struct LifecyclePreviewDocument: Codable, Sendable {
     package mutating func add(_ page: LifecyclePreviewDocument) {
         (at, disabledRules, next) = (page.at, page.disabledRules, page.next)
         items += page.items
+        if let more = page.transitions { transitions = (transitions ?? 0) &+ more }
         scanned &+= page.scanned
         locked &+= page.locked
         totals.objects &+= page.totals.objects

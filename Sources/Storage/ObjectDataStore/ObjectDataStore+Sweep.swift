@@ -9,6 +9,8 @@ package struct SweepReport: Sendable, Equatable {
     package var deletedByteCount: UInt64 = 0
     /// Orphans that were not deleted, because there are implausibly many or the store holds them back.
     package var held: [BodyID] = []
+    /// How many of `held` have moved to an outside store, which explains them.
+    var movedCount = 0
     /// Bodies of earlier starts.
     var bodyCount = 0
     /// Names that are no body's, or a body's in the wrong place: left alone.
@@ -35,11 +37,15 @@ extension ObjectDataStore {
     /// and none unless `mayDelete` agrees.
     ///
     /// This start's bodies are never touched, so it may run while others write. An earlier start's body must not become
-    /// referenced while it runs: call it when all that was written before has been applied. One directory or one batch is a
-    /// job of its own on the pool, so that requests are served in between.
+    /// referenced while it runs, unless `keepFiles` protects it: call it when all that was written before has been applied.
+    /// One directory or one batch is a job of its own on the pool, so that requests are served in between.
     /// - Parameter isReferenced: asked on the pool with at most `sweepBatchCount` ids; answers for each, in order.
+    /// - Parameter hasMoved: whether an orphan's body is in an outside store. Any number of those is plausible.
     /// - Throws: what `isReferenced` throws (no body is deleted then), `.failed`, `.closed`.
-    package func sweep(isReferenced: @escaping @Sendable ([BodyID]) throws -> [Bool]) async throws -> SweepReport {
+    package func sweep(
+        isReferenced: @escaping @Sendable ([BodyID]) throws -> [Bool],
+        hasMoved: @escaping @Sendable (BodyID) -> Bool = { _ in false }
+    ) async throws -> SweepReport {
         var report = try await sweepTemporaryFiles()
         var candidates: [BodyID] = []
         for parent in try await directoryNames(in: layout.root, report: &report) {
@@ -57,19 +63,26 @@ extension ObjectDataStore {
         }
         if !candidates.isEmpty { report.held += try await orphans(among: candidates, isReferenced) }
         report.examinedCount += report.bodyCount
+        // A hold means that the metadata is in doubt, including what it says about moves.
+        if !report.held.isEmpty, try await !isHolding() {
+            report.movedCount = try await perform { [held = report.held] () throws(ObjectDataStoreError) in
+                held.count(where: hasMoved)
+            }
+        }
         return try await resumeSweep(report)
     }
 
     /// Deletes the orphans that a sweep has held back, if that is allowed by now. - Throws: `.failed`, `.noSpace`, `.closed`.
     package func resumeSweep(_ earlier: SweepReport) async throws(ObjectDataStoreError) -> SweepReport {
-        guard try await mayDelete(orphanCount: earlier.held.count, of: earlier.bodyCount) else { return earlier }
+        let orphanCount = earlier.held.count - earlier.movedCount
+        guard try await mayDelete(orphanCount: orphanCount, of: earlier.bodyCount) else { return earlier }
         var report = earlier
-        report.held = []
+        (report.held, report.movedCount) = ([], 0)
         for start in stride(from: 0, to: earlier.held.count, by: Self.sweepBatchCount) {
             report = try await perform { [self, report] () throws(ObjectDataStoreError) in
                 var report = report
                 for id in earlier.held.dropFirst(start).prefix(Self.sweepBatchCount) {
-                    remove(layout.body(id), report: &report)
+                    unlessNeeded(id) { remove(layout.body(id), report: &report) }
                 }
                 return report
             }

@@ -24,6 +24,9 @@ package final class ObjectDataStore: Sendable {
     /// Directories whose own names are known to be durable.
     private let durableDirectories = Mutex<Set<Directory>>([])
     private let publications = Publications()
+    /// Separate from the publications' turns, so that no writer waits for a large file to be deleted.
+    private let deletions = BodyTurns()
+    private let isNeeded = Mutex<(@Sendable (BodyID) -> Bool)?>(nil)
 
     /// Opens the store, creates it if `root` is missing or empty, and counts this start durably. Blocks: not for event loops.
     ///
@@ -45,10 +48,12 @@ package final class ObjectDataStore: Sendable {
         origin = UInt64(node) << 48 | start
     }
 
+    /// An id that no body has had.
+    package func makeID() -> BodyID { BodyID(origin: origin, sequence: nextSequence.add(1, ordering: .relaxed).oldValue) }
+
     /// A writer of a new body. - Throws: `.noSpace`, `.tooManyOpenFiles`, `.failed`, `.closed`.
     package func makeWriter() async throws(ObjectDataStoreError) -> ObjectDataWriter {
-        let sequence = nextSequence.add(1, ordering: .relaxed).oldValue
-        return try await makeWriter(for: BodyID(origin: origin, sequence: sequence))
+        try await makeWriter(for: makeID())
     }
 
     /// A writer of a body that another node has named: one that is received, or put in the place of a damaged one. Several may write
@@ -81,11 +86,32 @@ package final class ObjectDataStore: Sendable {
     /// Failures are logged; a body that is not there is none.
     package func delete(_ bodies: [BodyID]) async {
         let outcome = await attempt { [self] () throws(ObjectDataStoreError) in
-            for id in bodies { removeLogged(layout.body(id)) }
+            for id in bodies { unlessNeeded(id) { removeLogged(layout.body(id)) } }
         }
         if case .failure(let error) = outcome {
             logger.warning("failed to delete bodies", metadata: ["error": "\(error)", "count": "\(bodies.count)"])
         }
+    }
+
+    /// Sets the check that comes just before a body's file is deleted. It may block. A body can move back from an outside store
+    /// after its deletion was decided.
+    package func keepFiles(where check: @escaping @Sendable (BodyID) -> Bool) { isNeeded.withLock { $0 = check } }
+
+    /// Whether each body has a durable file that no deletion in progress will remove. The caller must know that the check of
+    /// `keepFiles` already protects them. - Throws: `.failed`, `.closed`.
+    package func keeps(_ ids: [BodyID]) async throws(ObjectDataStoreError) -> [Bool] {
+        try await perform { [self] () throws(ObjectDataStoreError) in
+            for id in ids { deletions.withTurn(of: id) {} }
+        }
+        let answers = try await contains(ids)
+        // An earlier process may have been killed between a rename and its sync.
+        let directories = Set(zip(ids, answers).filter { $0.1 }.map { Directory(of: $0.0) })
+        try await perform { [self] () throws(ObjectDataStoreError) in
+            try ObjectDataStoreError.files { () throws(FileSystemError) in
+                for directory in directories { try fileSystem.synchronizeDirectory(layout.directory(directory)) }
+            }
+        }
+        return answers
     }
 
     /// Refuses further work. What has begun goes on.
@@ -142,7 +168,7 @@ package final class ObjectDataStore: Sendable {
     func publish(_ temporary: String, as id: BodyID) throws(FileSystemError) {
         let directory = Directory(of: id)
         try makeDirectory(directory)
-        try publications.withTurn(of: id) { () throws(FileSystemError) in
+        try publications.turns.withTurn(of: id) { () throws(FileSystemError) in
             let path = layout.body(id)
             let isReplacement = try fileSystem.exists(path)
             if !isReplacement { publications.begin(id) }
@@ -162,6 +188,12 @@ package final class ObjectDataStore: Sendable {
 
     /// Whether a name that was found just now is no promise yet.
     func isBeingPublished(_ id: BodyID) -> Bool { publications.isUnderWay(id) }
+
+    /// Every deletion of a published body goes through here. Blocks.
+    func unlessNeeded(_ id: BodyID, remove: () -> Void) {
+        let check = isNeeded.withLock { $0 }
+        deletions.withTurn(of: id) { if check?(id) != true { remove() } }
+    }
 
     /// Removes a file; true if it was there and is gone.
     @discardableResult

@@ -80,6 +80,9 @@ package struct BodyLedgerState: Sendable {
             orphanedSince[body.id] = nil
             // A view shows a reference before the ledger is told of it.
             upkeep.expected.remove(body.id)
+            // A body that moves back from an outside store has been released before.
+            releasedLately.remove(body.id)
+            receptions[body.id]?.isReleased = false
             if receptions[body.id] != nil {
                 receptions[body.id]?.referenced = body.length
             } else if unchecked.count < settings.missingCountMax {
@@ -284,6 +287,8 @@ private struct RecentBodies: Sendable {
     private var oldest = 0
 
     func contains(_ id: BodyID) -> Bool { ids.contains(id) }
+
+    mutating func remove(_ id: BodyID) { ids.remove(id) }
 
     mutating func insert(_ id: BodyID) {
         guard ids.insert(id).inserted else { return }

@@ -16,24 +16,29 @@ final class FileBodyStore: BodyStore {
     private let readThreads: NIOThreadPool
     private let sweep: Task<Void, Never>
 
-    /// Opens the files, and begins to sweep those that `snapshot` does not name. Blocks.
+    /// Opens the files, and begins to sweep those that `store` does not name. Blocks.
     init(
-        _ configuration: LocalEngineConfiguration, snapshot: RocksDBSnapshot, space: SpaceReserve, readThreads: NIOThreadPool
+        _ configuration: LocalEngineConfiguration, store: RocksDBStore, space: SpaceReserve, readThreads: NIOThreadPool
     ) throws(EngineError) {
         files = try ObjectDataStore.open(
             configuration.objectDataPath, configuration.fileSystem, node: configuration.nodeID,
             threadCount: configuration.bodyThreadCount, configuration.logger)
+        files.keepFiles { (try? MetadataReader(store.makeSnapshot(), tier: .all).needsFile(of: $0)) ?? true }
         lifetimes = BodyLifetimes { [files] released in Task { await files.delete(released) } }
-        sweep = Self.startSweep(files, snapshot, configuration.logger)
+        sweep = Self.startSweep(files, store.makeSnapshot(), configuration.logger)
         (self.space, self.readThreads) = (space, readThreads)
     }
 
     var heldCount: Int { files.heldCount }
 
-    func makeWriter() async throws(EngineError) -> any ObjectBodyWriter {
+    func makeBodyID() -> BodyID { files.makeID() }
+
+    func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await makeWriter(returning: files.makeID()) }
+
+    func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
         try await checkSpace()
         do throws(ObjectDataStoreError) {
-            return FileBodyWriter(try await files.makeWriter(), store: self)
+            return FileBodyWriter(try await files.makeWriter(for: id), store: self)
         } catch { throw EngineError(error) }
     }
 
@@ -44,6 +49,13 @@ final class FileBodyStore: BodyStore {
     func takeHolders(of id: BodyID) -> [UInt64] { [] }
 
     func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
+
+    func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
+        let answers = try? await files.keeps(ids)
+        return ids.indices.map { answers?[$0] == true ? [] : nil }
+    }
+
+    func abandonReturn(of ids: [BodyID]) { lifetimes.release(ids) }
 
     /// Throws `.noSpace` when a body would take the space that is reserved for the metadata.
     fileprivate func checkSpace() async throws(EngineError) { try await space.checkBody(on: readThreads) }
@@ -62,13 +74,15 @@ final class FileBodyStore: BodyStore {
     /// Deletes what earlier starts left, in the background.
     ///
     /// It asks the state as it was at the start: a body of an earlier start that a record named then is either named still, or
-    /// was released since and is the engine's own to delete, after its last reader. No earlier body can become named later.
+    /// was released since and is the engine's own to delete, after its last reader. `keepFiles` protects one that moves back.
     private static func startSweep(_ files: ObjectDataStore, _ snapshot: RocksDBSnapshot, _ logger: Logger) -> Task<Void, Never>
     {
         // A task of its own lets go of the snapshot when it ends. The wait for an operator must not pin deleted data.
         let search = Task {
             try await files.sweep { ids in
-                try ids.map { try snapshot.withValue(KeySchema.body($0), in: KeySchema.bodies, tier: .all) { _ in } != nil }
+                try ids.map { try MetadataReader(snapshot, tier: .all).bodyReference($0)?.isLocal == true }
+            } hasMoved: { id in
+                (try? MetadataReader(snapshot, tier: .all).bodyReference(id)) != nil
             }
         }
         return Task {

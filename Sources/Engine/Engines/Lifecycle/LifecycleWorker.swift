@@ -11,6 +11,7 @@ package final class LifecycleWorker: Sendable {
         package var scannedCount: UInt64 = 0
         /// Expired versions that were left because they are locked, counted again in each pass.
         package var lockedCount: UInt64 = 0
+        package var transitionCount: UInt64 = 0
         package var failureCount: UInt64 = 0
     }
 
@@ -95,27 +96,46 @@ package final class LifecycleWorker: Sendable {
         }
     }
 
+    /// Registers the outside stores that these transitions are the first to use. Returns one for which that failed.
+    private func firstUnusableStore(of found: [LifecycleScan.Finding], _ engine: some CoordinatedEngine) async -> String? {
+        for store in Set(found.filter { $0.item.kind == .transition }.map(\.item.store)) {
+            guard (try? engine.publication.view())?.outside?[store: store] == nil else { continue }
+            if (try? await engine.outside.verifiedStore(store)) == nil { return store }
+        }
+        return nil
+    }
+
     /// - Returns: the scan, if the pass is not finished.
     private func takeTurn(
         in name: String, _ earlier: LifecycleScan?, _ engine: some CoordinatedEngine
     ) async throws(EngineError) -> LifecycleScan? {
         let end = ContinuousClock.now + Self.turn
         var (scan, pace) = (earlier, Self.pace.busy)
+        var stores = engine.storesByClass
         var expectedIndex = engine.publication.appliedIndex ?? 0
         while !Task.isCancelled {
             let (start, passed) = (ContinuousClock.now, engine.passedMilliseconds)
             // With a time that is unknown or has gone back, the rest of the pass would find too little.
             guard passed > 0, passed >= day.start(of: scan?.place.startedMilliseconds ?? 0) else { return nil }
             let step = try await engine.scan(.eventual) {
-                [scan, pace, day] reader throws(MetadataReadError) -> (LifecycleScan, [LifecycleScan.Finding])? in
+                [scan, pace, day, stores] reader throws(MetadataReadError) -> (LifecycleScan, [LifecycleScan.Finding])? in
                 var scan = scan
-                if scan == nil { scan = try LifecycleScan.due(in: name, reader.metadata, passed: passed, day: day) }
+                if scan == nil {
+                    scan = try LifecycleScan.due(in: name, reader.metadata, passed: passed, day: day)
+                    scan?.stores = stores
+                }
                 guard var scan else { return nil }
                 let found = try scan.step(
                     reader.metadata, passed: passed, recordCountMax: Self.stepRecordCount, costMax: pace.cost)
                 return (scan, found)
             }
             guard let (next, found) = step else { return nil }
+            if let store = await firstUnusableStore(of: found, engine) {
+                // The step is repeated without it, so that expirations do not wait for a store.
+                stores = (scan?.stores ?? stores).filter { $0.value != store }
+                scan?.stores = stores
+                continue
+            }
             counted.withLock { [scan] in
                 $0.scannedCount += next.scannedCount - (scan?.scannedCount ?? 0)
                 $0.lockedCount += next.lockedCount - (scan?.lockedCount ?? 0)
@@ -125,6 +145,14 @@ package final class LifecycleWorker: Sendable {
             if isLast || !found.isEmpty {
                 try await engine.write(next.request(found, passed: passed))
                 expectedIndex += 1
+                let transitionCount = found.count { $0.item.kind == .transition }
+                counted.withLock { $0.transitionCount += UInt64(transitionCount) }
+            }
+            if next.isDone, !next.strandedClasses.isEmpty {
+                counted.withLock { $0.failureCount += 1 }
+                logger.warning(
+                    "Transitions wait for the next lifecycle pass, because this node has no usable outside store for their class",
+                    metadata: ["classes": "\(next.strandedClasses.sorted().joined(separator: ", "))"])
             }
             if isLast { return next.isDone ? nil : next }
             try? await Task.sleep(for: min(start.duration(to: .now) * pace.rest, Self.turn))
@@ -133,5 +161,14 @@ package final class LifecycleWorker: Sendable {
             expectedIndex = index
         }
         return nil
+    }
+}
+
+extension CoordinatedEngine {
+    /// For `LifecycleScan.stores`.
+    package var storesByClass: [String: String] {
+        Dictionary(outside.settings.stores.compactMap { store in store.storageClass.map { ($0, store.name) } }) { first, _ in
+            first
+        }
     }
 }

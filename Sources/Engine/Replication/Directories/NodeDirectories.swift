@@ -157,10 +157,12 @@ package struct NodeDirectories: Sendable {
         let snapshot = store.makeSnapshot()
         do {
             let machine = try ReplicatedStateMachine(loading: snapshot)
-            let bodies = try snapshot.makeCursor(in: KeySchema.bodies, from: nil, to: nil, tier: .all)
-            try bodies.seekToFirst()
+            let reader = MetadataReader(snapshot, tier: .all)
+            var page = try reader.localBodies(after: nil, recordCountMax: 1)
+            while page.bodies.isEmpty, let next = page.next { page = try reader.localBodies(after: next, recordCountMax: 1000) }
             return DirectorySurvey.Store(
-                isEmpty: machine.applied.index == 0, refersToBodies: bodies.isValid, isOfCluster: machine.state.cluster != nil)
+                isEmpty: machine.applied.index == 0, refersToBodies: !page.bodies.isEmpty,
+                isOfCluster: machine.state.cluster != nil)
         } catch { return nil }
     }
 }

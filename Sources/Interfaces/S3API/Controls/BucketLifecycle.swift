@@ -28,8 +28,9 @@ extension S3Operations {
             throw .invalidRequest("Invalid TransitionDefaultMinimumObjectSize found: \(minimumSize)")
         }
         let bytes = try await document(of: request, root: "LifecycleConfiguration", byteCountMax: 4 << 20) {
-            document throws(S3Error) in
+            [engine] document throws(S3Error) in
             var configuration = try LifecycleConfiguration(document)
+            try configuration.requireStores { engine.outsideStore(ofClass: $0) }
             configuration.variesMinimumSize = varies
             return configuration.encode()
         }
@@ -105,6 +106,19 @@ extension XMLWriter {
             open("AbortIncompleteMultipartUpload")
             element("DaysAfterInitiation", days)
             close("AbortIncompleteMultipartUpload")
+        }
+        for action in rule.transitions where action.kind != .noncurrentDays {
+            open("Transition")
+            if action.kind == .date { element("Date", milliseconds: action.value) } else { element("Days", action.value) }
+            element("StorageClass", action.storageClass)
+            close("Transition")
+        }
+        for action in rule.transitions where action.kind == .noncurrentDays {
+            open("NoncurrentVersionTransition")
+            element("NoncurrentDays", action.value)
+            if let count = action.newerVersionCount { element("NewerNoncurrentVersions", count) }
+            element("StorageClass", action.storageClass)
+            close("NoncurrentVersionTransition")
         }
         close("Rule")
     }

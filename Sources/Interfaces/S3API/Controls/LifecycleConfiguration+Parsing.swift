@@ -14,10 +14,9 @@ extension LifecycleConfiguration {
         }
         self.init(rules: [])
         var ids: Set<[UInt8]> = []
-        var storageClasses: [String] = []
         for element in elements {
             let rule: LifecycleRule
-            do throws(S3Error) { rule = try LifecycleRule(element, &storageClasses) } catch {
+            do throws(S3Error) { rule = try LifecycleRule(element) } catch {
                 var located = error
                 if elements.count > 1 { located.message += " (rule \(rules.count + 1))" }
                 throw located
@@ -28,16 +27,20 @@ extension LifecycleConfiguration {
             }
             rules.append(rule)
         }
-        guard let storageClass = storageClasses.first else { return }
+    }
+
+    /// Refuses transitions to a storage class that no outside store has.
+    package func requireStores(_ store: (_ storageClass: String) -> String?) throws(S3Error) {
+        guard let storageClass = storageClasses.first(where: { store($0) == nil }) else { return }
         throw S3Error(
             "InvalidStorageClass", .badRequest,
-            "This server has no store for the storage class \(storageClass.prefix(64)). Remove the transition from the rule.")
+            "This server has no store for the storage class \(storageClass.prefix(64)). Remove the transition from the rule, "
+                + "or set this storage_class on a store in the server's configuration.")
     }
 }
 
 extension LifecycleRule {
-    /// - Parameter storageClasses: gets those of its transitions.
-    fileprivate init(_ element: XMLElement, _ storageClasses: inout [String]) throws(S3Error) {
+    fileprivate init(_ element: XMLElement) throws(S3Error) {
         try element.expect(
             "ID", "Status", "Prefix", "Filter", "Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload",
             repeated: ["Transition", "NoncurrentVersionTransition"])
@@ -67,9 +70,8 @@ extension LifecycleRule {
             abortUploadDays = try action.count("DaysAfterInitiation")
             if abortUploadDays != nil { try filter.requireOnlyPrefix(for: action.name) }
         }
-        let targets = try transitions(in: element)
-        storageClasses += targets
-        guard !targets.isEmpty || self != LifecycleRule(id: self.id, isEnabled: isEnabled, filter: filter) else {
+        transitions = try readTransitions(in: element)
+        guard self != LifecycleRule(id: self.id, isEnabled: isEnabled, filter: filter) else {
             throw .invalidRequest("At least one action needs to be specified in a rule")
         }
     }
@@ -86,9 +88,9 @@ extension LifecycleRule {
         return count
     }
 
-    /// Checks the transitions against each other and against the expirations, and returns their storage classes.
-    private func transitions(in element: XMLElement) throws(S3Error) -> [String] {
-        var found: [String] = []
+    /// Checks the transitions against each other and against the expirations.
+    private func readTransitions(in element: XMLElement) throws(S3Error) -> [LifecycleTransition] {
+        var found: [LifecycleTransition] = []
         var seen: Set<[String]> = []
         var (hasDays, hasDate) = (expirationDays != nil, expirationDateMilliseconds != nil)
         for action in element.children where action.name.hasSuffix("Transition") {
@@ -96,7 +98,7 @@ extension LifecycleRule {
             let daysName = isCurrent ? "Days" : "NoncurrentDays"
             try action.expect("StorageClass", daysName, isCurrent ? "Date" : "NewerNoncurrentVersions")
             let storageClass = try action.required("StorageClass") { $0.isEmpty ? nil : $0 }
-            let (days, date, _) = (
+            let (days, date, kept) = (
                 try action.count(daysName, mayBeZero: true), try action.midnight(), try newerCount(in: action)
             )
             guard let time = days ?? date, days == nil || date == nil else {
@@ -116,7 +118,8 @@ extension LifecycleRule {
             guard seen.insert([action.name, storageClass]).inserted else {
                 throw .invalidRequest("'StorageClass' must be different for '\(action.name)' actions in same 'Rule'")
             }
-            found.append(storageClass)
+            let kind: LifecycleTransition.Kind = !isCurrent ? .noncurrentDays : days == nil ? .date : .days
+            found.append(LifecycleTransition(kind, time, newerVersionCount: kept, to: storageClass))
         }
         return found
     }

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct PreviewLifecycle: AdminCommand {
     static let configuration = CommandConfiguration(
-        commandName: "preview", abstract: "Show what lifecycle rules would delete, without changing anything.",
+        commandName: "preview", abstract: "Show what lifecycle rules would delete or move, without changing anything.",
         discussion: """
             The preview is one pass over the bucket as it is now. In a versioned bucket, later passes can also delete the \
             versions that this pass hides behind delete markers.
@@ -53,13 +53,14 @@ extension LifecyclePreviewDocument {
     fileprivate var lines: [String] {
         var table = TextTable([("ACTION", .left), ("SIZE", .right), ("RULE", .left), ("VERSION", .left), ("KEY", .left)])
         for item in items {
-            let action = String(item.action.rawValue.map { $0 == "_" ? " " : $0 })
+            let action = item.storageClass.map { "move to \($0)" } ?? String(item.action.rawValue.map { $0 == "_" ? " " : $0 })
             table.add([action, Amount.bytes(item.bytes), item.rule, Amount.orUnknown(item.versionId), item.key])
         }
-        let count = totals.objects &+ totals.noncurrentVersions &+ totals.deleteMarkers &+ totals.uploads
+        let count = totals.objects &+ totals.noncurrentVersions &+ totals.deleteMarkers &+ totals.uploads &+ (transitions ?? 0)
         let more = count > items.count ? ["… and \(count - UInt64(items.count)) more: see --limit."] : []
         var lines = items.isEmpty ? [] : table.lines + more + [""]
         lines.append("A pass at \(at) would expire \(totals.text).")
+        if let transitions { lines.append("It would move \(Amount.count(transitions, "version")) to another storage class.") }
         if locked > 0 { lines.append("Object lock would keep \(Amount.count(locked, "expired version")).") }
         if disabledRules > 0 { lines.append("This leaves out \(Amount.count(disabledRules, "disabled rule")): see --rule.") }
         return lines + ["Checked \(Amount.count(scanned, "item")). Nothing was changed."]

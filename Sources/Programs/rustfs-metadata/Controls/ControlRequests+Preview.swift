@@ -16,16 +16,18 @@ extension ControlRequests {
         var time = engine.time.now + (request.inDays ?? 0) * worker.day.milliseconds
         if let at = request.at { time = try milliseconds(at) }
         let place = try LifecyclePlace(token: request.after)
+        let stores = engine.storesByClass
         let (bucket, chosen) = try await read { reader throws(MetadataReadError) in
             let bucket = try reader.existingBucket(request.bucket)
             let stored = try reader.lifecycle(of: bucket)
-            return (bucket, Result { () throws(AdminError) in try request.configuration(stored: stored) })
+            return (bucket, Result { () throws(AdminError) in try request.configuration(stored: stored, stores: stores) })
         }
         let rules = try chosen.get()
         var preview = Preview(
             scan: LifecycleScan(request.bucket, bucket, rules, from: place, day: worker.day),
             page: LifecyclePreviewDocument(at: ISODate.text(milliseconds: time)), request: request,
             versioning: bucket.versioning, time: time)
+        preview.scan.stores = stores
         while !preview.isComplete {
             preview = try await read(.eventual) { [preview] reader throws(MetadataReadError) in
                 var next = preview
@@ -82,25 +84,33 @@ private struct Preview: Sendable {
         case .upload:
             action = .abortUpload
             page.totals.uploads += 1
+        case .transition:
+            action = .transition
+            page.transitions = (page.transitions ?? 0) + 1
         }
-        if action != .addDeleteMarker { page.totals.bytes &+= size }
+        if action != .addDeleteMarker, action != .transition { page.totals.bytes &+= size }
         guard page.items.count < request.limit else { return }
         let version = versioning == .unversioned ? nil : finding.versionID?.text
         page.items.append(.init(action, key: "\(finding.item.key)", versionId: version, bytes: size, rule: finding.ruleID))
+        if action == .transition { page.items[page.items.count - 1].storageClass = finding.item.storageClass }
     }
 }
 
 extension LifecyclePreviewRequest {
-    fileprivate func configuration(stored: LifecycleConfiguration?) throws(AdminError) -> LifecycleConfiguration {
-        let all = if let rules { try LifecycleConfiguration(file: rules).rules } else { stored?.rules ?? [] }
+    fileprivate func configuration(stored: LifecycleConfiguration?, stores: [String: String]) throws(AdminError)
+        -> LifecycleConfiguration
+    {
+        var whole = stored ?? LifecycleConfiguration(rules: [])
+        if let rules { whole = try LifecycleConfiguration(file: rules, stores: stores) }
+        let all = whole.rules
         guard !all.isEmpty else { throw AdminError(.notFound, "NoSuchLifecycleRule", "The bucket has no lifecycle rules.") }
-        guard let rule else { return LifecycleConfiguration(rules: all) }
+        guard let rule else { return whole }
         guard var chosen = all.first(where: { $0.id.utf8.elementsEqual(rule.utf8) }) else {
             let ids = all.prefix(10).map(\.id).joined(separator: ", ") + (all.count > 10 ? ", …" : "")
             throw AdminError(.notFound, "NoSuchLifecycleRule", "There is no rule '\(rule.prefix(255))'. The rules are: \(ids).")
         }
         chosen.isEnabled = true
-        return LifecycleConfiguration(rules: [chosen])
+        return LifecycleConfiguration(rules: [chosen], variesMinimumSize: whole.variesMinimumSize)
     }
 }
 

@@ -6,7 +6,7 @@ import TextFormats
 
 extension LifecycleConfiguration {
     /// Reads S3's XML, or the JSON of the AWS CLI and of `mc ilm rule export`, with the checks that S3 applies.
-    init(file: String) throws(AdminError) {
+    init(file: String, stores: [String: String]) throws(AdminError) {
         var document = try Self.document(file)
         // S3 would choose random ids, which tell nothing in a preview.
         for (index, rule) in document.children.enumerated() where rule.name == "Rule" && rule.child("ID")?.text.isEmpty != false
@@ -14,7 +14,15 @@ extension LifecycleConfiguration {
             document.children[index].children =
                 rule.children.filter { $0.name != "ID" } + [.init(name: "ID", text: "(rule \(index + 1))")]
         }
-        do throws(S3Error) { try self.init(document) } catch {
+        // The AWS CLI prints this header next to the rules.
+        let header = "TransitionDefaultMinimumObjectSize"
+        let varies = document.value(header) == "varies_by_storage_class"
+        document.children.removeAll { $0.name == header }
+        do throws(S3Error) {
+            self = try LifecycleConfiguration(document)
+            variesMinimumSize = varies
+            try requireStores { stores[$0] }
+        } catch {
             let general = "\(S3Error.malformedXML.message): "
             throw .malformed(
                 "The rules are invalid: \(error.message.dropFirst(error.message.hasPrefix(general) ? general.count : 0))")
@@ -30,17 +38,13 @@ extension LifecycleConfiguration {
             return document
         }
         let bytes = Array(file.utf8)
-        var document: XMLElement
-        do throws(MalformedJSON) { document = XMLElement(root, try JSONReader.read(bytes)) } catch {
+        do throws(MalformedJSON) { return XMLElement(root, try JSONReader.read(bytes)) } catch {
             let reason =
                 if case .syntax(let byte) = error { JSONReader.explainSyntaxError(atByte: byte, of: bytes) } else {
                     error.description
                 }
             throw .malformed("The rules are not valid JSON (\(reason)).")
         }
-        // The AWS CLI prints this header next to the rules.
-        document.children.removeAll { $0.name == "TransitionDefaultMinimumObjectSize" }
-        return document
     }
 }
 

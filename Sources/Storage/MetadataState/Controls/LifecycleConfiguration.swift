@@ -18,6 +18,8 @@ package struct LifecycleDay: Hashable, Sendable {
 /// A bucket's lifecycle rules: its document of the kind `.lifecycle`. Where several rules apply, the earliest deadline wins.
 package struct LifecycleConfiguration: FieldRecord {
     package static let ruleCountMax = 1000
+    /// As on AWS, a smaller object keeps its storage class unless the rule has a size filter.
+    private static let transitionByteCountMin: UInt64 = 128 << 10
 
     package struct Deadline: Hashable, Sendable {
         package var milliseconds: UInt64
@@ -25,7 +27,7 @@ package struct LifecycleConfiguration: FieldRecord {
     }
 
     package var rules: [LifecycleRule]
-    /// `x-amz-transition-default-minimum-object-size` was `varies_by_storage_class`. Only reported back to clients.
+    /// `x-amz-transition-default-minimum-object-size` was `varies_by_storage_class`.
     package var variesMinimumSize: Bool
 
     package init(rules: [LifecycleRule], variesMinimumSize: Bool = false) {
@@ -66,6 +68,38 @@ package struct LifecycleConfiguration: FieldRecord {
             guard rule.expiresNoncurrent, newerCount >= rule.newerNoncurrentVersions ?? 0 else { return nil }
             return rule.noncurrentDays.map { day.deadline($0, after: replaced) } ?? 0
         }
+    }
+
+    /// The storage classes that its transitions name.
+    package var storageClasses: [String] { rules.flatMap { $0.transitions.map(\.storageClass) } }
+
+    /// The transition that a version is due for. The coldest class wins, or else the latest deadline. No version gets warmer.
+    ///
+    /// - Parameters:
+    ///   - since: when a current version was written, or a noncurrent one replaced.
+    ///   - newerCount: the number of newer noncurrent versions; nil for the current version.
+    func transition(
+        key: [UInt8], size: UInt64, attributes: StoredAttributes, since: UInt64, newerCount: UInt64?, passed: UInt64,
+        day: LifecycleDay
+    ) -> (action: LifecycleTransition, deadline: Deadline)? {
+        var found: (action: LifecycleTransition, deadline: Deadline)?
+        for index in rules.indices where rules[index].isEnabled && !rules[index].transitions.isEmpty {
+            let filter = rules[index].filter
+            guard filter.matches(key: key, size: size, tags: attributes.tags) else { continue }
+            let isLargeEnough =
+                size >= Self.transitionByteCountMin || filter.sizeGreaterThan != nil || filter.sizeLessThan != nil
+            for action in rules[index].transitions where (action.kind == .noncurrentDays) == (newerCount != nil) {
+                let time = action.kind == .date ? action.value : day.deadline(action.value, after: since)
+                guard time <= passed, newerCount ?? 0 >= action.newerVersionCount ?? 0,
+                    isLargeEnough || variesMinimumSize && action.isColder(than: "GLACIER_IR") == true
+                else { continue }
+                if let found, !(action.isColder(than: found.action.storageClass) ?? (time > found.deadline.milliseconds)) {
+                    continue
+                }
+                found = (action, Deadline(milliseconds: time, rule: rules[index]))
+            }
+        }
+        return found?.action.isColder(than: attributes.storageClass ?? "STANDARD") == false ? nil : found
     }
 
     /// Of an unfinished multipart upload.

@@ -52,6 +52,52 @@ package struct LifecycleFilter: FieldRecord {
     }
 }
 
+/// When a rule gives versions another storage class.
+package struct LifecycleTransition: FieldRecord {
+    package enum Kind: UInt8, Sendable {
+        case days = 0
+        case date = 1
+        case noncurrentDays = 2
+    }
+
+    /// From warm to cold.
+    private static let classOrder = [
+        "STANDARD_IA", "INTELLIGENT_TIERING", "ONEZONE_IA", "GLACIER_IR", "GLACIER", "DEEP_ARCHIVE",
+    ]
+
+    package var kind: Kind
+    /// A number of days, or a date in milliseconds.
+    package var value: UInt64
+    /// So many noncurrent versions stay where they are, whatever their age.
+    package var newerVersionCount: UInt64?
+    package var storageClass: String
+
+    package init(_ kind: Kind, _ value: UInt64, newerVersionCount: UInt64? = nil, to storageClass: String) {
+        (self.kind, self.value, self.newerVersionCount, self.storageClass) = (kind, value, newerVersionCount, storageClass)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(kind.rawValue)
+        bytes.appendLittleEndian(value)
+        bytes.appendField(newerVersionCount)
+        bytes.appendField(storageClass)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        kind = try reader.readCode(bytes)
+        value = try reader.readUInt64(bytes)
+        newerVersionCount = try reader.readNumber(bytes)
+        storageClass = try reader.readText(bytes)
+    }
+
+    /// Nil if S3 defines no order between the two classes.
+    func isColder(than other: String) -> Bool? {
+        if storageClass == other { return false }
+        guard let own = Self.classOrder.firstIndex(of: storageClass) else { return nil }
+        return Self.classOrder.firstIndex(of: other).map { own > $0 }
+    }
+}
+
 package struct LifecycleRule: FieldRecord {
     /// The value of `ExpiredObjectDeleteMarker`.
     package enum MarkerAction: UInt8, Sendable {
@@ -74,11 +120,12 @@ package struct LifecycleRule: FieldRecord {
     /// So many noncurrent versions are kept, whatever their age.
     package var newerNoncurrentVersions: UInt64?
     package var abortUploadDays: UInt64?
+    package var transitions: [LifecycleTransition]
 
     package init(
         id: String, isEnabled: Bool = true, filter: LifecycleFilter = LifecycleFilter(), expirationDays: UInt64? = nil,
         expirationDateMilliseconds: UInt64? = nil, expiredMarkers: MarkerAction = .unset, noncurrentDays: UInt64? = nil,
-        newerNoncurrentVersions: UInt64? = nil, abortUploadDays: UInt64? = nil
+        newerNoncurrentVersions: UInt64? = nil, abortUploadDays: UInt64? = nil, transitions: [LifecycleTransition] = []
     ) {
         self.id = id
         self.isEnabled = isEnabled
@@ -89,11 +136,12 @@ package struct LifecycleRule: FieldRecord {
         self.noncurrentDays = noncurrentDays
         self.newerNoncurrentVersions = newerNoncurrentVersions
         self.abortUploadDays = abortUploadDays
+        self.transitions = transitions
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.appendField(id)
-        bytes.appendField(isEnabled)
+        bytes.append((isEnabled ? 1 : 0) | (transitions.isEmpty ? 0 : 2))
         filter.append(to: &bytes)
         bytes.appendField(expirationDays)
         bytes.appendField(expirationDateMilliseconds)
@@ -101,11 +149,13 @@ package struct LifecycleRule: FieldRecord {
         bytes.appendField(noncurrentDays)
         bytes.appendField(newerNoncurrentVersions)
         bytes.appendField(abortUploadDays)
+        if !transitions.isEmpty { bytes.appendList(transitions) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
         id = try reader.readText(bytes)
-        isEnabled = try reader.readFlag(bytes)
+        let flags = try reader.readUInt8(bytes)
+        isEnabled = flags & 1 != 0
         filter = try LifecycleFilter(&reader, bytes)
         expirationDays = try reader.readNumber(bytes)
         expirationDateMilliseconds = try reader.readNumber(bytes)
@@ -113,6 +163,10 @@ package struct LifecycleRule: FieldRecord {
         noncurrentDays = try reader.readNumber(bytes)
         newerNoncurrentVersions = try reader.readNumber(bytes)
         abortUploadDays = try reader.readNumber(bytes)
+        transitions = flags & 2 == 0 ? [] : try reader.readList(bytes)
+        guard flags >> 1 == (transitions.isEmpty ? 0 : 1) else {
+            throw RecordDamage(reader.record, "a rule's flags are invalid")
+        }
     }
 
     var expiresNoncurrent: Bool { noncurrentDays != nil || newerNoncurrentVersions != nil }

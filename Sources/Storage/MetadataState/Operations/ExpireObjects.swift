@@ -1,4 +1,4 @@
-/// One step of a lifecycle pass: deletes what a `LifecycleScan` found, and records how far it has come.
+/// One step of a lifecycle pass: deletes or transitions what a `LifecycleScan` found, and records how far it has come.
 ///
 /// The whole step is refused if the bucket's documents have changed or lifecycle is paused. An item is skipped if anything that the
 /// rule's decision rested on has changed, so a stale or repeated step is harmless.
@@ -12,6 +12,8 @@ package struct ExpireObjects: Hashable, Sendable {
             /// It must be the only version of its key.
             case deleteMarker = 2
             case upload = 3
+            /// It must still be the newest version or, if it has a successor, meet the conditions of `noncurrent` except the lock.
+            case transition = 4
         }
 
         package var kind: Kind
@@ -24,6 +26,9 @@ package struct ExpireObjects: Hashable, Sendable {
         package var successor: CommitPosition?
         /// A noncurrent version must still have so many newer noncurrent ones.
         package var newerCount: UInt8 = 0
+        /// The class that a transition gives the version, and the outside store that its bodies move to.
+        package var storageClass = ""
+        package var store = ""
     }
 
     /// With the documents whose rules were applied.
@@ -47,7 +52,8 @@ extension ExpireObjects: LoggedRequest {
     var objectKeys: [ObjectKey] { items.map(\.key) }
     var traits: OperationTraits {
         OperationTraits(
-            .expireObjects, needs: .controls, body: nil, extraByteCount: items.reduce(0) { $0 + 48 + $1.key.bytes.count },
+            .expireObjects, needs: items.contains { $0.kind == .transition } ? .outsideStores : .controls, body: nil,
+            extraByteCount: items.reduce(0) { $0 + 48 + $1.key.bytes.count },
             onlyRemoves: true, positionCount: UInt32(max(1, items.count)))
     }
 
@@ -64,6 +70,9 @@ extension ExpireObjects: LoggedRequest {
             encoder.writeInteger(item.record.high)
             encoder.write(item.successor)
             encoder.writeInteger(item.newerCount)
+            guard item.kind == .transition else { continue }
+            encoder.write(item.storageClass)
+            encoder.write(item.store)
         }
     }
 
@@ -79,6 +88,9 @@ extension ExpireObjects: LoggedRequest {
                     position: decoder.readPosition(),
                     record: StateDigest(low: decoder.readUInt64(), high: decoder.readUInt64()),
                     successor: decoder.readOptionalPosition(), newerCount: decoder.readUInt8()))
+            guard items[items.count - 1].kind == .transition else { continue }
+            items[items.count - 1].storageClass = try decoder.readText()
+            items[items.count - 1].store = try decoder.readText()
         }
     }
 }

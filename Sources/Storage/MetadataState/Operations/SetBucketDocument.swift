@@ -18,10 +18,17 @@ extension SetBucketDocument: LoggedRequest {
     package var change: MetadataChange { .setBucketDocument(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
+    private var neededVersion: ClusterVersion {
+        guard kind == .lifecycle, let rules = try? LifecycleConfiguration(document: bytes), !rules.storageClasses.isEmpty else {
+            return kind.neededVersion
+        }
+        return .outsideStores
+    }
+
     var traits: OperationTraits {
         // Lifecycle rules are a way out of a full disk.
         OperationTraits(
-            .setBucketDocument, needs: kind.neededVersion, body: nil, extraByteCount: bytes.count,
+            .setBucketDocument, needs: neededVersion, body: nil, extraByteCount: bytes.count,
             onlyRemoves: kind == .lifecycle)
     }
 

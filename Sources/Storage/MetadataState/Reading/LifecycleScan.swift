@@ -5,7 +5,7 @@ package import KeyValueStore
 /// Each step may read a newer state than the one before. What it remembers of a key may then be stale, which the conditions of
 /// `ExpireObjects` make harmless.
 package struct LifecycleScan: Sendable {
-    /// Something that has expired.
+    /// Something that has expired, or is due for a transition.
     package struct Finding: Sendable {
         package var item: ExpireObjects.Item
         package var ruleID: String
@@ -36,6 +36,10 @@ package struct LifecycleScan: Sendable {
     package private(set) var scannedCount: UInt64 = 0
     /// Versions that have expired, but stay because they are locked.
     package private(set) var lockedCount: UInt64 = 0
+    /// The outside store of each storage class.
+    package var stores: [String: String] = [:]
+    /// Classes that versions are due for, but that have no store in `stores`.
+    package private(set) var strandedClasses: Set<String> = []
     private let id: BucketID
     private let day: LifecycleDay
     /// Those that are still to be read, last one first.
@@ -60,10 +64,11 @@ package struct LifecycleScan: Sendable {
             $0.filter.prefix.lexicographicallyPrecedes($1.filter.prefix)
         }
         for phase in [LifecyclePlace.Phase.versions, .uploads] where phase.rawValue >= place.phase.rawValue {
-            for rule in rules where phase == .versions ? rule.expiresVersions : rule.abortUploadDays != nil {
+            for rule in rules
+            where phase == .versions ? rule.expiresVersions || !rule.transitions.isEmpty : rule.abortUploadDays != nil {
                 if stretches.last.map({ $0.phase == phase && rule.filter.prefix.starts(with: $0.prefix) }) != true {
-                    stretches.append(
-                        Stretch(phase: phase, prefix: rule.filter.prefix, configuration: LifecycleConfiguration(rules: [])))
+                    let empty = LifecycleConfiguration(rules: [], variesMinimumSize: configuration.variesMinimumSize)
+                    stretches.append(Stretch(phase: phase, prefix: rule.filter.prefix, configuration: empty))
                 }
                 stretches[stretches.count - 1].configuration.rules.append(rule)
             }
@@ -151,7 +156,7 @@ package struct LifecycleScan: Sendable {
                 ruleID: deadline.rule.id, versionID: record.flags.versionID(at: position), size: record.size)
         }
 
-        var cost = 0
+        let foundCount = found.count
         if let successor = survivors.oldest {
             // A migration or a slow clock can date the successor before the version that it replaced.
             let replaced = max(successor.modified, modified)
@@ -172,11 +177,25 @@ package struct LifecycleScan: Sendable {
             .current, by: rules.expiration(key: key, size: record.size, tags: tags, modified: modified, day: day))
         {
             found.append(finding)
-            cost = Int(record.etag.partCount)
+        }
+        let successor = survivors.oldest
+        if found.count == foundCount, record.flags.isDisjoint(with: [.isDeleteMarker, .isExternal]),
+            let (action, deadline) = rules.transition(
+                key: key, size: record.size, attributes: record.attributes, since: max(successor?.modified ?? 0, modified),
+                newerCount: successor == nil ? nil : survivors.count - 1, passed: passed, day: day)
+        {
+            if let store = stores[action.storageClass], var finding = finding(.transition, by: deadline) {
+                (finding.item.storageClass, finding.item.store) = (action.storageClass, store)
+                finding.item.successor = successor?.position
+                finding.item.newerCount = UInt8(clamping: action.newerVersionCount ?? 0)
+                found.append(finding)
+            } else {
+                strandedClasses.insert(action.storageClass)
+            }
         }
         survivors.count += 1
         survivors.oldest = (position, modified)
-        return cost
+        return found.count == foundCount ? 0 : Int(record.etag.partCount)
     }
 
     private func visitUpload(

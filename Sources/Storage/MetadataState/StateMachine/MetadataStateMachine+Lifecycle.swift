@@ -93,7 +93,32 @@ extension MetadataStateMachine {
             try remove(upload, from: bucket, context, &writer, &effects)
             totals.uploadCount += 1
             totals.byteCount &+= upload.parts.byteCount
+        case .transition: try transition(item, in: bucket, &writer, &effects)
         }
+    }
+
+    /// The version keeps its revision, so that no client's conditional write fails because of a transition.
+    private mutating func transition(
+        _ item: ExpireObjects.Item, in bucket: BucketView, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
+    ) throws(ApplyStop) {
+        guard outside?[store: item.store] != nil, let version = try version(bucket, item.key.bytes, at: item.position, writer),
+            version.contribution == item.record,
+            var record = try writer.read(version.key, in: KeySchema.objects, VersionRecord.decode)?.record
+        else { return }
+        if let successor = item.successor {
+            guard try self.version(bucket, item.key.bytes, at: successor, writer) != nil,
+                try has(Int(item.newerCount) + 1, of: item.key, bucket, before: version.key, writer)
+            else { return }
+        } else {
+            guard try keyState(bucket, item.key, writer).object?.position == item.position else { return }
+        }
+        record.attributes.storageClass = item.storageClass
+        // The record's hash changes, and a revision that comes from it must not.
+        if coordination != nil { record.revision = version.revision }
+        guard RecordLimits.violation(record.attributes) == nil else { return }
+        try enqueueBodies(of: version, to: .store(item.store), &writer, &effects)
+        writer.put(record.encode(), for: version.key, in: KeySchema.objects, replacing: version.contribution)
     }
 
     /// Whether the key has at least so many versions before that place in the store.
