@@ -77,8 +77,8 @@ let package = Package(
         module(
             "Sources/Engine/Engines",
             [
-                "BodyIdentity", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "Logging", "Metrics",
-                "NIOCore", "NIOPosix",
+                "BodyIdentity", "Checksum", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "Logging",
+                "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/Replication",
@@ -91,8 +91,14 @@ let package = Package(
             "Sources/Engine/RustFSMetadata",
             [
                 "Addresses", "Backup", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore", "MetadataState",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "TextFormats", "Crypto", "Logging", "NIOCore",
-                "NIOPosix",
+                "PeerTransport", "Raft", "ReplicaCore", "Replication", "S3Requests", "TextFormats", "Crypto", "Logging",
+                "NIOCore", "NIOPosix",
+            ]),
+        module(
+            "Sources/Engine/S3Requests",
+            [
+                "Addresses", "Checksum", "Engines", "MetadataState", "SavedFiles", "TextFormats", "WebRequests", "Crypto",
+                "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
 
         module("Sources/Access/AccessPolicy", ["TextFormats"]),
@@ -136,9 +142,8 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Addresses", "Authorization", "BodyIdentity", "Encryption", "Engines", "MetadataState", "S3API",
-                "SharedOperations",
-                "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+                "Authorization", "BodyIdentity", "Encryption", "Engines", "MetadataState", "S3API", "S3Requests",
+                "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",
@@ -164,28 +169,26 @@ let package = Package(
             "Sources/Interfaces/WebConsole",
             [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "CConsolePages", "Engines",
-                "HTTP1Server", "IAM", "MetadataState", "OpenID", "S3API", "SharedOperations", "Telemetry", "TextFormats",
-                "Crypto", "Logging",
-                "NIOCore", "NIOHTTP1",
+                "HTTP1Server", "IAM", "MetadataState", "OpenID", "S3API", "S3Requests", "SharedOperations", "Telemetry",
+                "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
             ]),
 
         .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
         program(
             "Sources/Programs/rustfs-admin",
             [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "SavedFiles", "Telemetry",
-                "TextFormats", "WebRequests", "ArgumentParser", "NIOHTTP1", "NIOSSL",
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "S3Requests", "SavedFiles",
+                "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOHTTP1", "NIOSSL",
             ]),
         program(
             "Sources/Programs/rustfs-metadata",
             [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyReplication",
                 "CJemalloc", "Encryption", "Engines", "FileAccess", "GRPCAPI", "GRPCServer", "HTTP1Server", "IAM",
-                "KeyManagement", "KeyValueStore",
-                "MetadataState", "Migration", "Notifications", "OpenID", "PeerTransport", "Raft", "ReplicaCore", "Replication",
-                "RustFSMetadata", "S3API", "SavedFiles", "ServerSettings", "SharedOperations", "Telemetry", "TextFormats",
-                "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL",
-                "ServiceLifecycle", "UnixSignals",
+                "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID", "PeerTransport",
+                "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles", "ServerSettings",
+                "SharedOperations", "Telemetry", "TextFormats", "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore",
+                "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
 
@@ -207,7 +210,7 @@ let package = Package(
         module("Tests/LogTestKit", ["Logging"]),
         module("Tests/RandomTestKit"),
         module("Tests/ReplicaTestKit", ["KeyValueStore", "MetadataState", "Raft", "ReplicaCore", "NIOCore"]),
-        module("Tests/ServerTestKit"),
+        module("Tests/ServerTestKit", ["NIOCore", "NIOHTTP1", "NIOPosix"]),
 
         tests("Tests/AccessPolicyTests", ["AccessPolicy", "RandomTestKit"]),
         tests("Tests/AddressesTests", ["Addresses", "NIOCore"]),
@@ -254,7 +257,7 @@ let package = Package(
         tests(
             "Tests/MetadataStateTests",
             ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "RandomTestKit", "Crypto", "NIOCore"]),
-        tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "TextFormats", "NIOHTTP1"]),
+        tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
         tests(
             "Tests/NotificationsTests",
@@ -287,7 +290,9 @@ let package = Package(
                 "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore",
                 "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
             ]),
-        tests("Tests/RustFSMetadataTests", ["Engines", "MetadataState", "RustFSMetadata", "Logging", "NIOCore"]),
+        tests(
+            "Tests/RustFSMetadataTests",
+            ["Engines", "MetadataState", "RustFSMetadata", "ServerTestKit", "Logging", "NIOCore", "NIOHTTP1"]),
         tests(
             "Tests/S3APITests",
             [
@@ -295,6 +300,7 @@ let package = Package(
                 "LogTestKit", "MetadataState", "ObjectDataStore", "RandomTestKit", "S3API", "SharedOperations", "Telemetry",
                 "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
+        tests("Tests/S3RequestsTests", ["Addresses", "Engines", "S3Requests", "ServerTestKit", "NIOCore", "NIOHTTP1"]),
         tests("Tests/SavedFilesTests", ["SavedFiles", "NIOSSL"]),
         tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
         tests("Tests/SharedOperationsTests", ["Authorization", "MetadataState", "SharedOperations"]),

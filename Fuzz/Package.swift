@@ -3,7 +3,7 @@ import PackageDescription
 
 // Fuzz targets for what reads bytes from disks and networks. A package of its own, because everything in it is compiled with libFuzzer's
 // instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Authorization`, `Backup`,
-// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `ReplicaCore`, `S3API` and
+// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `ReplicaCore`, `S3API`, `S3Requests` and
 // `SharedOperations` only to those that decoders need, so that little else has to be compiled. `script/fuzz` builds and runs it.
 let package = Package(
     name: "fuzz",
@@ -60,6 +60,7 @@ let package = Package(
                 "SharedOperations", "TextFormats",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
+        .target(name: "S3Requests", dependencies: ["TextFormats", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .target(name: "AdminDocuments"),
         .executableTarget(name: "fuzz-admin-request", dependencies: ["Addresses", "AdminDocuments"]),
         .executableTarget(
@@ -98,7 +99,7 @@ let package = Package(
         .executableTarget(
             name: "fuzz-migration-source",
             dependencies: [
-                "SharedOperations", "Crypto", "MetadataState", "S3API", "TextFormats",
+                "SharedOperations", "Crypto", "MetadataState", "S3API", "S3Requests", "TextFormats",
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .executableTarget(

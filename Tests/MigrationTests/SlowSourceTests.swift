@@ -1,4 +1,5 @@
 import Migration
+import S3Requests
 import Testing
 
 @Suite("A slow source")

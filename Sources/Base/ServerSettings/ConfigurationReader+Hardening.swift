@@ -53,6 +53,10 @@ extension ConfigurationReader {
             warn("s3.address", configuration.s3.address, without: "tls", "objects cross")
             warn("grpc.address", configuration.grpc.address, without: "tls", "secret keys cross")
         }
+        for store in configuration.stores where !store.url.isSecure && !store.url.address.isLoopback {
+            advise(
+                .encryption, "\(store.path).url", "is not https: bodies that are not encrypted cross the network in the clear")
+        }
         let admin = configuration.admin
         guard admin.tls == nil else { return }
         warn("console.address", configuration.console.address, without: "admin.tls", "secret keys cross")
@@ -104,6 +108,9 @@ extension ConfigurationReader {
         ]
         for (index, user) in configuration.s3.users.enumerated() {
             files.append(("s3.users[\(index)].secret_key_file", user.secretKeyFile))
+        }
+        for store in configuration.stores {
+            if case .file(let path) = store.secretKey { files.append(("\(store.path).secret_key_file", path)) }
         }
         let bootstrap = configuration.bootstrap
         for (index, user) in bootstrap.users.enumerated() {

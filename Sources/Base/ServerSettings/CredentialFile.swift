@@ -18,6 +18,10 @@ package struct CredentialFile: Sendable {
         try CredentialFile(path, what: "secret key", .secretKey)
     }
 
+    static func accessKey(_ path: String) throws(ValueProblem) -> CredentialFile {
+        try CredentialFile(path, what: "access key", .accessKey)
+    }
+
     /// As above for a token of Vault.
     package static func vaultToken(_ path: String) throws(ValueProblem) -> CredentialFile {
         try CredentialFile(path, what: "token", .key("token", lengths: 1...4096))

@@ -37,7 +37,7 @@ struct MetadataKeys {
             changeFeed: changeFeed)
     }
 
-    func check(_ reader: ConfigurationReader) {
+    func check(_ reader: ConfigurationReader, otherPaths: [Located<String>]) {
         if engineType.value == .replicated, replication == nil {
             reader.report(about: engineType, "is 'replicated', but the metadata.replication section is missing")
         }
@@ -46,7 +46,7 @@ struct MetadataKeys {
         }
         replication?.check(reader, isUsed: engineType.value == .replicated)
         let paths = [kvPath, indexPath, mxPath, replication?.logDirectory, replication?.snapshotDirectory].compactMap { $0 }
-        reader.checkApart(paths)
+        reader.checkApart(paths + otherPaths)
     }
 }
 

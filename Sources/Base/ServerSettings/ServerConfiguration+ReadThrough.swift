@@ -30,7 +30,7 @@ extension ServerConfiguration {
 }
 
 extension ValueType<ServiceURL> {
-    fileprivate static var s3Endpoint: Self {
+    static var s3Endpoint: Self {
         Self("URL") { (raw) throws(ValueProblem) in
             do throws(AddressProblem) { return try ServiceURL(s3Endpoint: raw.text) } catch { throw ValueProblem("\(error)") }
         }

@@ -36,9 +36,15 @@ extension ServerConfiguration {
                     "block_cache_bytes", .integer(1 << 20...1 << 40), default: 128 << 20,
                     environment: "RUSTFS_BLOCK_CACHE_BYTES"
                 ).value,
-                reservedBytes: section.value("reserved_bytes", .integer(0...1 << 40), default: 256 << 20).value
+                reservedBytes: section.value("reserved_bytes", .integer(0...1 << 40), default: 256 << 20).value,
+                cacheBytes: section.value("cache_bytes", .integer(0...1 << 44), default: 1 << 30).value,
+                cachePath: section.value(
+                    "cache_path", .path, default: "\(directory)/cache", documentedDefault: "<data_dir>/cache"
+                ).value,
+                uploadBufferBytes: section.value("upload_buffer_bytes", .integer(32 << 20...1 << 40), default: 256 << 20).value
             )
         }
+        let stores = (root.list("stores") { Store(reading: $0, reader) }?.elements ?? []).compactMap { $0 }
         let metadata = root.section("metadata") { MetadataKeys(reading: $0, dataDirectory: directory) }
         let openID = root.section("openid") { OpenIDKeys(reading: $0) }
         let notifications = root.section("notifications") { NotificationKeys(reading: $0) }
@@ -60,7 +66,9 @@ extension ServerConfiguration {
             taken.append(address)
         }
         let validTLS = reader.checkTLS(certificate: tls.certificate, privateKey: tls.privateKey)
-        metadata.check(reader)
+        let cache = Located(
+            value: storage.cachePath, key: "storage.cache_path", origin: reader.origin(of: "storage.cache_path"))
+        metadata.check(reader, otherPaths: stores.isEmpty ? [] : [cache])
         admin.check(reader)
         openID.check(reader)
         console.check(reader, providers: openID.value.providers)
@@ -72,7 +80,7 @@ extension ServerConfiguration {
             grpc: GRPC(address: grpcAddress, isDefault: !grpc.isGiven),
             tls: validTLS, encryption: encryption, lifecycle: lifecycle, openID: openID.value,
             notifications: notifications.value, log: log,
-            storage: storage, metadata: metadata.value,
+            storage: storage, stores: stores, metadata: metadata.value,
             bootstrap: bootstrap.value)
         self.readThrough = readThrough
     }

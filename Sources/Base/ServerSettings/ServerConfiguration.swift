@@ -20,6 +20,7 @@ package struct ServerConfiguration: Sendable, Equatable {
     package var readThrough: ReadThrough?
     package var log: Log
     package var storage: Storage
+    package var stores: [Store]
     package var metadata: Metadata
     package var bootstrap: Bootstrap
 }
@@ -137,6 +138,11 @@ extension ServerConfiguration {
         package var blockCacheBytes: Int
         /// Free space of the disk below which writes other than deletions are refused.
         package var reservedBytes: Int
+        /// On disk, for what was read from outside stores; 0: no cache.
+        package var cacheBytes: Int
+        package var cachePath: String
+        /// In memory, for segments on their way to outside stores.
+        package var uploadBufferBytes: Int
     }
 
     /// The metadata engine: section 7 of the specification.

@@ -12,6 +12,8 @@ final class ConnectionPool: Sendable {
     private static let connectionCountMax = 10_000
     /// Below the time after which servers commonly close a connection.
     private static let idleTimeMax = TimeAmount.seconds(4)
+    /// A connection whose reader is slow holds a few buffers of this size.
+    private static let readByteCountMax = 256 << 10
 
     private final class Flag: Sendable { let isSet = Atomic(false) }
 
@@ -40,6 +42,11 @@ final class ConnectionPool: Sendable {
         configuration.http1_1ConnectionDebugInitializer = { [connected] channel in
             connected.isSet.store(true, ordering: .sequentiallyConsistent)
             return channel.eventLoop.makeCompletedFuture {
+                // Each piece of a body costs a timer and a switch of tasks, so one large read is cheaper than NIO's four small ones.
+                let buffers = AdaptiveRecvByteBufferAllocator(
+                    minimum: 16 << 10, initial: 16 << 10, maximum: Self.readByteCountMax)
+                try channel.syncOptions?.setOption(ChannelOptions.recvAllocator, value: buffers)
+                try channel.syncOptions?.setOption(ChannelOptions.maxMessagesPerRead, value: 1)
                 let pipeline = channel.pipeline.syncOperations
                 let decoder = try pipeline.handler(type: ByteToMessageHandler<HTTPResponseDecoder>.self)
                 try pipeline.addHandlers([AnswerOrderGuard(), RefusedUploadGuard()], position: .after(decoder))

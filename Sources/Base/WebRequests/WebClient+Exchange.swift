@@ -56,7 +56,7 @@ extension WebClient {
         }
 
         /// Makes what is still to come fail as too late.
-        func expire() {
+        package func expire() {
             task.cancel()
             upload.refuse(WebFailure(.timedOut, mayHaveArrived: true))
         }

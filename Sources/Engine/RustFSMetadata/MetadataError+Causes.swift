@@ -30,7 +30,7 @@ extension MetadataError {
             case .unknownOutcome, .unknownTimeout: .outcomeUnknown
             case .staleRead: .staleRead
             case .timeout: .timeout
-            case .unavailable: .unavailable
+            case .unavailable, .outsideStore: .unavailable
             // The library's calls name neither rights, nor uploads in parts, nor moments of the past.
             case .accessDenied, .accessChanged, .noSuchUpload, .invalidPart, .invalidPartOrder, .entityTooSmall,
                 .checksumMismatch, .idempotencyMismatch, .pastUnknown, .rolledBack, .notImplemented, .invalidArgument,
@@ -52,6 +52,7 @@ extension MetadataError {
                 .invalidConfiguration,
                 "\(directory) belongs to node \(node) of a cluster: open it as a ReplicatedMetadataEngine (otherwise it would miss what the other nodes have written since)"
             )
+        case EngineOpeningError.lacksStores: self.init(.invalidConfiguration, "\(error)")
         case let error as DirectoryRefusal:
             self.init(error.problem == .damagedMark ? .corruption : .invalidConfiguration, "\(error)")
         case DataDirectoryLockError.inUse, RaftNodeError.transport(.addressInUse): self.init(.inUse, "\(error)")
@@ -70,12 +71,13 @@ extension MetadataError {
     init(_ error: BackupError) {
         let code: Code =
             switch error {
-            case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies: .unusableSnapshot
+            case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies, .collected:
+                .unusableSnapshot
             case .badPath, .exists, .notEmpty: .invalidArgument
             case .busy: .busy
             case .inUse: .inUse
             case .spaceMissing: .noSpace
-            case .stopped: .unavailable
+            case .stopped, .outsideStore: .unavailable
             case .interrupted, .body, .state: .corruption
             case .bodyStore, .fileSystem, .store, .nowhereToUnpack: .ioError
             }

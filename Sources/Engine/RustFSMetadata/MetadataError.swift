@@ -69,7 +69,8 @@ public struct MetadataError: Error, Sendable, Hashable, CustomStringConvertible 
         public static let timeout = Code("timeout")
         /// This node's state is older than the read allows.
         public static let staleRead = Code("staleRead")
-        /// The engine is closed or has failed, or a cluster member runs a release that is too old for the call.
+        /// The engine is closed or has failed, an outside store cannot be used, or a cluster member runs a release that is too
+        /// old for the call.
         public static let unavailable = Code("unavailable")
         /// Another operation of the same kind is in progress.
         public static let busy = Code("busy")

@@ -40,7 +40,8 @@ public struct ObjectAttributes: Sendable, Hashable {
 
 /// The content of an object, or a reference to it.
 public enum ObjectBody: Sendable, Hashable {
-    /// Content that the engine stores. Bodies of up to 128 KiB are kept with the metadata, and larger ones in files.
+    /// Content that the engine stores. Bodies of up to 128 KiB are kept with the metadata, and larger ones in files or in an
+    /// outside store.
     case bytes([UInt8])
     /// Content that is stored elsewhere. The engine keeps only an opaque description (1 byte to 64 KiB), the size that you
     /// declare (at most 2^48 bytes), and the content's 16-byte MD5, from which it derives the ETag.

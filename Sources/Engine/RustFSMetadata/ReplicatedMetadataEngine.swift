@@ -7,7 +7,7 @@ import Raft
 import ReplicaCore
 import Replication
 
-/// An engine that runs as one node of a cluster. Every node accepts every call and stores all metadata and bodies.
+/// An engine that runs as one node of a cluster. Every node accepts every call and stores all metadata and local bodies.
 ///
 /// A write returns once a majority has it on disk and this node can read it. Reads are linearizable by default. The cluster is
 /// available while a majority of its nodes is running: if the leader fails, calls wait for a new one and then succeed.

@@ -4,6 +4,7 @@ import Crypto
 import HTTP1Server
 import NIOHTTP1
 import S3API
+import S3Requests
 import TextFormats
 
 /// Of a browser's headers, those that mean something to S3 or to policies, besides `x-amz-…` and `x-rustfs-…`.
@@ -34,12 +35,25 @@ extension ConsoleService {
         // A host without a dot names no bucket.
         headers.add(name: "host", value: "console")
         signer(caller, service: form == nil ? "s3" : "iam").sign(
-            &headers, method: request.method, path: .encoded(parsed.path), query: parsed.query,
+            &headers, method: request.method, path: parsed.path, query: parsed.query.parameters,
             payloadHash: form.map { SHA256.hash(data: $0).hexadecimal } ?? RequestSigner.unsignedPayload)
         var request = request
         (request.target, request.headers) = (target, headers)
         return request
     }
+}
+
+extension RequestSigner {
+    /// The target of a presigned GET.
+    func presigned(_ target: String, host: String, seconds: Int) throws(S3Error) -> String {
+        let parsed = try S3Target(parsing: target)
+        let query = presigningQuery(path: parsed.path, query: parsed.query.parameters, host: host, seconds: seconds)
+        return "\(target)\(target.utf8.contains(UInt8(ascii: "?")) ? "&" : "?")\(query)"
+    }
+}
+
+extension S3Query {
+    fileprivate var parameters: [RequestSigner.Parameter] { items.map { (name: $0.name, value: $0.value ?? []) } }
 }
 
 extension SHA256Digest {

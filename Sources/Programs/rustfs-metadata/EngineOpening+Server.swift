@@ -16,6 +16,11 @@ extension EngineConfiguration {
             logger: logger)
         cacheByteCount = storage.blockCacheBytes
         reservedByteCount = storage.reservedBytes
+        stores = configuration.stores.map { OutsideStoreConfiguration($0) }
+        outsideCacheByteCount = storage.cacheBytes
+        outsideCacheDirectory = storage.cachePath
+        uploadBufferByteCount = storage.uploadBufferBytes
+        day = LifecycleDay(milliseconds: 1000 * UInt64(configuration.lifecycle.daySeconds))
         changesByteCountMax = metadata.changeFeed.byteCountMax
         changesAgeMax = .seconds(metadata.changeFeed.hoursMax * 3600)
         newestVersion = ClusterConfiguration.versionForTests ?? .newest

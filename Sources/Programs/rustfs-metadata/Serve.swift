@@ -3,6 +3,7 @@ import ArgumentParser
 import Foundation
 import Logging
 import Metrics
+import RustFSMetadata
 import ServerSettings
 import Telemetry
 
@@ -108,6 +109,7 @@ struct Serve: AsyncParsableCommand {
             check: { configuration, report in
                 TLSFileCheck.run(configuration, report)
                 BootstrapCheck.run(configuration, report)
+                OutsideStoreConfiguration.check(configuration, report)
             })
     }
 

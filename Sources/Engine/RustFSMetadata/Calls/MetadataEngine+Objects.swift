@@ -108,7 +108,7 @@ extension MetadataEngine {
             return try await put(key, bucket, content, options)
         }
         try checkPut(key, bucket, options)
-        var upload = Upload(to: engine)
+        var upload = Upload(to: engine, bucket: bucket)
         do throws(MetadataError) {
             try await upload.write(bytes)
             return try await put(key, bucket, try await upload.finish(), options)
@@ -149,7 +149,7 @@ extension MetadataEngine {
             modifiedMilliseconds: modifiedMilliseconds)
         try await refuseIfEncrypting(bucket)
         try checkPut(key, bucket, options)
-        var upload = Upload(to: engine)
+        var upload = Upload(to: engine, bucket: bucket)
         do {
             for try await piece in pieces { try await upload.write(piece) }
             return try await put(key, bucket, try await upload.finish(), options)

@@ -10,6 +10,22 @@ extension EngineConfiguration {
         try require(
             (.seconds(3600)...(.seconds(3600 * 87_600))).contains(changesAgeMax), "changesAgeMax",
             "must be from an hour to ten years")
+        try require((0...1 << 44).contains(outsideCacheByteCount), "outsideCacheByteCount", "must be from 0 to 16 TiB")
+        try require(
+            (32 << 20...1 << 40).contains(uploadBufferByteCount), "uploadBufferByteCount", "must be from 32 MiB to 1 TiB")
+        let cache = AbsolutePath.of(outsideCacheDirectory).split(separator: "/")
+        let others = [paths.keyValue, paths.objectData, paths.log, paths.snapshots].map { $0.split(separator: "/") }
+        try require(
+            !outsideCacheDirectory.isEmpty && !others.contains { $0.starts(with: cache) || cache.starts(with: $0) },
+            "outsideCacheDirectory", "must be a directory of its own")
+        try checkStores()
+    }
+
+    func checkStores() throws(MetadataError) {
+        for (index, store) in stores.enumerated() {
+            guard let problem = store.problems(after: stores[..<index]).first else { continue }
+            throw .configuration("stores[\(index)].\(problem.property)", problem.message)
+        }
     }
 
     /// What a node of a cluster needs besides.

@@ -39,6 +39,19 @@ public struct EngineConfiguration: Sendable {
     /// Whether this node deletes what the buckets' lifecycle rules have expired. Turn it off to rescue data from a wrong rule.
     public var appliesLifecycleRules = true
 
+    /// The outside stores in which buckets can place large bodies, at most 16. All nodes of a cluster need the same ones. An engine
+    /// does not open without a store that its data refers to.
+    public var stores: [OutsideStoreConfiguration] = []
+
+    /// The disk space for caching what was read from outside stores, or 0 for no cache. The default is 1 GiB.
+    public var outsideCacheByteCount = 1 << 30
+
+    /// The directory of that cache, which nothing else may use. The default is `cache` in ``directory``.
+    public var outsideCacheDirectory: String
+
+    /// The memory for bodies on their way to outside stores, at least 32 MiB. The default is 256 MiB.
+    public var uploadBufferByteCount = 256 << 20
+
     /// Receives events such as elections and disk errors, but no keys, bodies or secrets. Raise `logLevel` to log less.
     public var logger: Logger
 
@@ -47,6 +60,9 @@ public struct EngineConfiguration: Sendable {
 
     /// Data of a later version is refused. Only tests say that the build knows another than it does.
     package var newestVersion = ClusterVersion.newest
+
+    /// The unit of the stores' `keepDays`.
+    package var day = LifecycleDay.real
 
     /// - Parameters:
     ///   - directory: An absolute path, or a path relative to the current working directory.
@@ -58,6 +74,7 @@ public struct EngineConfiguration: Sendable {
         self.directory = AbsolutePath.of(directory)
         self.cluster = cluster
         self.logger = logger
+        outsideCacheDirectory = "\(self.directory)/cache"
         paths = EnginePaths(in: self.directory)
     }
 }

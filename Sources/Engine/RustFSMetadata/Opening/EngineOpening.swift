@@ -41,6 +41,7 @@ package enum EngineOpening {
         let directories = directories(configuration, isReplica: false)
         var engine = LocalEngineConfiguration(
             keyValuePath: paths.keyValue, objectDataPath: paths.objectData, logger: configuration.logger)
+        engine.outside = try await outside(configuration)
         engine.blockCacheByteCount = configuration.cacheByteCount
         engine.reservedByteCount = UInt64(configuration.reservedByteCount)
         engine.afterClosing = { markStop(of: directories, configuration.logger) }
@@ -56,6 +57,7 @@ package enum EngineOpening {
         _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
     ) async throws -> ReplicatedEngine {
         var engine = try settings(configuration, cluster)
+        engine.outside = try await outside(configuration)
         let directories = directories(configuration, isReplica: true)
         engine.afterClosing = { markStop(of: directories, configuration.logger) }
         return try await open(directories, makingParentsOf: [engine.node.statePaths.keyValue, engine.objectDataPath]) {
@@ -75,7 +77,7 @@ package enum EngineOpening {
     }
 
     /// Makes an engine on directories that belong together, and marks them before anybody can write.
-    private static func open<Engine: Sendable>(
+    private static func open<Engine: CoordinatedEngine>(
         _ directories: NodeDirectories, makingParentsOf paths: [String], make: @escaping @Sendable () throws -> Engine,
         close: (Engine) async -> Void
     ) async throws -> Engine {
@@ -87,6 +89,8 @@ package enum EngineOpening {
         }
         do {
             try await NIOThreadPool.singleton.runIfActive { try directories.markStart() }
+            let missing = engine.outside.missingStores()
+            guard missing.isEmpty else { throw EngineOpeningError.lacksStores(missing) }
         } catch {
             await close(engine)
             throw error
@@ -145,11 +149,14 @@ package enum EngineOpening {
 /// Why an engine is not opened, for the operator.
 package enum EngineOpeningError: Error, CustomStringConvertible {
     case belongsToCluster(directory: String, node: UInt64)
+    case lacksStores([String])
 
     package var description: String {
         switch self {
         case .belongsToCluster(let directory, let node):
             "\(directory) belongs to node \(node) of a cluster: metadata.engine_type must be 'replicated' (otherwise it would miss what the other nodes have written since)"
+        case .lacksStores(let names):
+            "the configuration lacks an outside store that holds bodies or that buckets are placed in: '\(names.joined(separator: "', '"))'. Add it to stores under that name; it need not be reachable. To retire a store, first place its buckets and the default elsewhere, and move their bodies"
         }
     }
 }

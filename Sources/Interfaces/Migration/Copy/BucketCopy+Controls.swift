@@ -1,5 +1,6 @@
 import Foundation
 import MetadataState
+import S3Requests
 import Synchronization
 import TextFormats
 

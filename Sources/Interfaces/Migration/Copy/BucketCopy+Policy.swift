@@ -1,5 +1,6 @@
 import Foundation
 import NIOHTTP1
+import S3Requests
 import TextFormats
 
 /// How a source reads the policies of its buckets.

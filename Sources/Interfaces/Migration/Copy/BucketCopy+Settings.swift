@@ -1,4 +1,5 @@
 import NIOHTTP1
+import S3Requests
 import TextFormats
 
 extension BucketCopy {
@@ -67,17 +68,5 @@ extension BucketCopy {
 extension S3Client {
     func put(_ name: String, _ document: [UInt8], of bucket: String) async throws {
         try await send(.init(method: .PUT, bucket: bucket, query: [name: ""], body: document))
-    }
-
-    /// Nil: the bucket has none, or the server does not know of such a thing.
-    func setting(_ name: String, of bucket: String) async throws -> [UInt8]? {
-        do {
-            let document = try await send(.init(bucket: bucket, query: [name: ""])).body
-            return document.isEmpty ? nil : document
-        } catch let error as MigrationError where [404, 405, 501].contains(error.status) && error.code != "NoSuchBucket" {
-            // The page of a proxy that has lost its server says nothing about the bucket.
-            if error.status == 404, error.code.isEmpty { throw error }
-            return nil
-        }
     }
 }

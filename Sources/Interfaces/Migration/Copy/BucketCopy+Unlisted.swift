@@ -1,6 +1,7 @@
 import Foundation
 import MetadataState
 import NIOHTTP1
+import S3Requests
 import Synchronization
 
 /// Names of keys that the source may leave out of its listings.
@@ -11,7 +12,7 @@ package struct UnlistedKeys: Sendable {
     private var keys: [String: Set<ObjectKey>] = [:]
 
     /// - Parameter file: has a line `bucket/key` for each, and may be empty.
-    package init(file: String) throws(MigrationError) {
+    package init(file: String) throws {
         let bytes: [UInt8]
         do { bytes = Array(try FileHandle(forReadingFrom: URL(fileURLWithPath: file)).readToEnd() ?? Data()) } catch {
             throw MigrationError("The file '\(file)' cannot be read: \(error.localizedDescription)")

@@ -1,4 +1,5 @@
 import MetadataState
+package import S3Requests
 import Synchronization
 
 /// Copies buckets from one S3 endpoint to ours. It keeps no state: what is missing follows from the listings of the two.

@@ -2,6 +2,7 @@ import Authorization
 import Foundation
 import MetadataState
 import NIOHTTP1
+import S3Requests
 import Synchronization
 import TextFormats
 

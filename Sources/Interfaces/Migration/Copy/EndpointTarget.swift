@@ -1,5 +1,6 @@
 import MetadataState
 import NIOHTTP1
+import S3Requests
 import SharedOperations
 import TextFormats
 

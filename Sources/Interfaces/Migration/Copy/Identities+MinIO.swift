@@ -1,4 +1,5 @@
 import Foundation
+import S3Requests
 
 extension Identities {
     /// A hundred thousand users have less.

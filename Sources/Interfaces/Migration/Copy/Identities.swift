@@ -1,5 +1,6 @@
 import NIOHTTP1
 import S3API
+package import S3Requests
 import TextFormats
 
 /// Users, groups and policies of a server, each by its name.

@@ -1,3 +1,4 @@
+import S3Requests
 import Synchronization
 
 /// What a run has come to.

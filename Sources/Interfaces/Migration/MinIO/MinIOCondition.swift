@@ -1,3 +1,5 @@
+import S3Requests
+
 /// One key of a condition in MinIO, with its operator and values.
 struct MinIOCondition: Sendable {
     struct Translated: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import Foundation
+import S3Requests
 
 /// A policy in the syntax and with the meaning of AWS that allows nothing that the original did not allow in MinIO.
 package struct TranslatedPolicy: Sendable {

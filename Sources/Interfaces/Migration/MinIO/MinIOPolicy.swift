@@ -1,4 +1,5 @@
 import Foundation
+import S3Requests
 
 /// A policy document as MinIO writes it. It has the syntax of AWS and another meaning, so it is translated and never copied.
 ///
@@ -18,7 +19,7 @@ package struct MinIOPolicy: Sendable {
     var statements: [Statement]
 
     /// - Throws: for anything that it does not understand, since that may deny something.
-    package init(json: [UInt8]) throws(MigrationError) {
+    package init(json: [UInt8]) throws {
         guard case .fields(let document)? = try? JSONDecoder().decode(PolicyValue.self, from: Data(json)) else {
             throw MigrationError("it is not a JSON object")
         }

@@ -3,6 +3,7 @@ import Engines
 import Logging
 import MetadataState
 import NIOCore
+import S3Requests
 
 /// A bucket whose objects are partly at the source, as one request sees it. docs/decisions/0021-migration.md has the reasons.
 struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {

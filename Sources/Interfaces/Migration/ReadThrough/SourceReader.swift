@@ -2,6 +2,7 @@ import Engines
 import Logging
 import MetadataState
 import NIOCore
+import S3Requests
 
 /// An object at the source, for a client.
 actor SourceReader: ObjectBodyReader {

@@ -1,9 +1,10 @@
 import MetadataState
 import NIOCore
+import S3Requests
 import SharedOperations
 
 /// Bytes on their way from the source. The last ones are given only if all were right, so that nobody completes a wrong copy.
-actor SourceBytes {
+actor SourceBytes: StreamedContent {
     /// What is computed of the bytes, and what must come out.
     struct Checks: Sendable {
         var computesMD5 = true
@@ -13,7 +14,7 @@ actor SourceBytes {
         var checksum: ObjectChecksum?
     }
 
-    let byteCount: UInt64
+    nonisolated let byteCount: UInt64
     let checks: Checks
     private let body: S3Client.Body
     private let progress: @Sendable (Int) -> Void

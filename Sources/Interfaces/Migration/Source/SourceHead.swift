@@ -1,5 +1,6 @@
 package import MetadataState
 package import NIOHTTP1
+import S3Requests
 import SharedOperations
 import TextFormats
 

@@ -1,4 +1,5 @@
 import MetadataState
+import S3Requests
 
 /// Goes through a bucket, page by page or key by key.
 struct SourceListing {

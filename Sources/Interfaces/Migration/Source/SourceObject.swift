@@ -4,6 +4,7 @@ import Foundation
 import MetadataState
 import NIOHTTP1
 import S3API
+import S3Requests
 import SharedOperations
 import TextFormats
 

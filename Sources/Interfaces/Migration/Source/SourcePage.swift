@@ -1,6 +1,7 @@
 import Crypto
 package import MetadataState
 import S3API
+import S3Requests
 import SharedOperations
 package import TextFormats
 

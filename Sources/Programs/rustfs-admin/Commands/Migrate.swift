@@ -3,6 +3,7 @@ import AdminDocuments
 import ArgumentParser
 import Foundation
 import Migration
+import S3Requests
 
 struct Migrate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

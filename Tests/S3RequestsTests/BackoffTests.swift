@@ -1,17 +1,16 @@
-import Migration
 import NIOHTTP1
+import S3Requests
 import Testing
 
 @Suite("Trying again")
 struct BackoffTests {
-    private func error(_ status: UInt, _ code: String = "", headers: HTTPHeaders = [:]) -> MigrationError {
+    private func error(_ status: UInt, _ code: String = "", headers: HTTPHeaders = [:]) -> S3Failure {
         let body = code.isEmpty ? "" : "<ErrorResponse><Error><Code>\(code)</Code></Error></ErrorResponse>"
-        return MigrationError(server: "source", status: status, headers: headers, body: Array(body.utf8))
+        return S3Failure(server: "source", status: status, headers: headers, body: Array(body.utf8))
     }
 
     /// Until it gives up.
-    private func pauses(_ start: Backoff, _ error: MigrationError, attempt: Duration = .zero, jitter: Double = 0) -> [Duration]
-    {
+    private func pauses(_ start: Backoff, _ error: S3Failure, attempt: Duration = .zero, jitter: Double = 0) -> [Duration] {
         var (backoff, all) = (start, [Duration]())
         while all.count < 100, let pause = backoff.pause(after: error, attempt: attempt, jitter: jitter) { all.append(pause) }
         return all
@@ -46,6 +45,14 @@ struct BackoffTests {
         #expect(pauses(.patient, error(503, headers: dated)).first == .seconds(9))
         #expect(pauses(.brief, error(503, headers: dated)).isEmpty)
         #expect(pauses(.patient, error(503, headers: ["Retry-After": "-1"])).first == .milliseconds(50))
+    }
+
+    @Test("An outside store gets seconds, and a slow attempt is repeated unless it has used up the timeout")
+    func outsideStore() {
+        let backoff = Backoff.outsideStore(timeout: .seconds(30))
+        #expect(pauses(backoff, error(500), jitter: 1).reduce(Duration.zero, +) == .milliseconds(2500))
+        #expect(pauses(backoff, error(503), jitter: 1).reduce(Duration.zero, +) == .milliseconds(5500))
+        #expect([12, 30].map { pauses(backoff, error(500), attempt: .seconds($0)).count } == [2, 0])
     }
 
     @Test("A waiting client does not sit through a second timeout, and a long copy is tried again")

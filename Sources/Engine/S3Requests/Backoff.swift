@@ -5,13 +5,22 @@ package struct Backoff: Sendable {
     /// For a node while its client waits. That client has retries of its own.
     package static let brief = Backoff(afterFault: .milliseconds(500), whileThrottled: .seconds(5), countsAttempts: true)
 
-    private static let stepMax = Duration.seconds(20)
+    /// A segment that fails after a long transfer is sent again, but nobody sits through a second timeout.
+    package static func outsideStore(timeout: Duration) -> Backoff {
+        var backoff = Backoff(afterFault: .seconds(2), whileThrottled: .seconds(5), countsAttempts: false)
+        backoff.stepMax = .seconds(1)
+        backoff.attemptTimeLeft = timeout
+        return backoff
+    }
 
     /// No new attempt is planned once this much time is spent.
     private let afterFault: Duration
     private let whileThrottled: Duration
     /// Whether the attempts themselves count as time spent, or only the pauses. The copy of a large object may fail after an hour.
     private let countsAttempts: Bool
+    /// For the failed attempts together; nil: no limit of their own.
+    private var attemptTimeLeft: Duration?
+    private var stepMax = Duration.seconds(20)
     private var step = Duration.milliseconds(100)
     /// Apart, so that one fault in a long time of throttling does not end it.
     private var spent = (onFaults: Duration.zero, throttled: Duration.zero)
@@ -22,11 +31,13 @@ package struct Backoff: Sendable {
 
     /// The pause before the next attempt; nil: give up.
     /// - Parameter jitter: random, from 0 to 1, so that requests that failed together do not come back together.
-    package mutating func pause(after error: MigrationError, attempt: Duration, jitter: Double) -> Duration? {
+    package mutating func pause(after error: S3Failure, attempt: Duration, jitter: Double) -> Duration? {
         let asked = error.retryAfter ?? .zero
         guard error.isTransient, asked <= whileThrottled else { return nil }
+        attemptTimeLeft? -= attempt
+        if let attemptTimeLeft, attemptTimeLeft <= .zero { return nil }
         let pause = max(asked, step / 2) + step / 2 * jitter
-        step = min(step * 2, Self.stepMax)
+        step = min(step * 2, stepMax)
         let used = (error.isThrottled ? spent.throttled : spent.onFaults) + (countsAttempts ? attempt : .zero)
         guard used < (error.isThrottled ? whileThrottled : afterFault) else { return nil }
         if error.isThrottled { spent.throttled = used + pause } else { spent.onFaults = used + pause }
@@ -35,11 +46,11 @@ package struct Backoff: Sendable {
 }
 
 /// Tries again after a transient error.
-func retrying<Value>(with backoff: Backoff = .patient, _ body: () async throws -> Value) async throws -> Value {
+package func retrying<Value>(with backoff: Backoff = .patient, _ body: () async throws -> Value) async throws -> Value {
     var backoff = backoff
     while true {
         let start = ContinuousClock.now
-        do { return try await body() } catch let error as MigrationError where !error.isGivenUp {
+        do { return try await body() } catch let error as S3Failure where !error.isGivenUp {
             guard let pause = backoff.pause(after: error, attempt: start.duration(to: .now), jitter: .random(in: 0...1)) else {
                 var last = error
                 last.isGivenUp = true

@@ -1,1 +1,0 @@
-../../../Sources/Interfaces/Migration/Source/Backoff.swift

@@ -1,0 +1,63 @@
+package import NIOHTTP1
+import TextFormats
+
+/// Why a request to another S3 server failed, or why its answer cannot be used.
+package struct S3Failure: Error, CustomStringConvertible {
+    package enum Kind: Sendable, Equatable {
+        /// No answer, or not all of it.
+        case unreachable
+        /// A server has answered with an error.
+        case answered(status: UInt, code: String)
+        /// What has come cannot be taken.
+        case unusable
+    }
+
+    /// Not all of them come with the status 429 or 503: IAM sends `Throttling` with 400.
+    static let throttlingCodes: Set = [
+        "SlowDown", "Throttling", "ThrottlingException", "ThrottledException", "RequestThrottled", "RequestThrottledException",
+        "TooManyRequests", "TooManyRequestsException", "RequestLimitExceeded", "BandwidthLimitExceeded",
+    ]
+    private static let transientCodes: Set = ["RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete"]
+
+    package let kind: Kind
+    package let description: String
+    /// How long the server wants to be left alone.
+    package private(set) var retryAfter: Duration?
+    /// It was tried again for as long as is allowed, so callers further up do not begin anew.
+    var isGivenUp = false
+    /// The server was reached, and then was silent or too slow.
+    var isTimeout = false
+
+    package init(_ description: String, kind: Kind = .unusable) { (self.kind, self.description) = (kind, description) }
+
+    /// Reads an error of S3 or IAM. The body may be anything, such as the page of a proxy.
+    package init(server: String, status: UInt, headers: HTTPHeaders, body: [UInt8]) {
+        let root = try? XMLReader.read(body)
+        let error = root?.child("Error") ?? root
+        let code = String((error?.value("Code") ?? "").prefix(64))
+        let message = error?.value("Message").map { $0.isEmpty ? "" : ": \($0.prefix(400))" } ?? ""
+        self.init("\(server) returned \(status) \(code)\(message)", kind: .answered(status: status, code: code))
+        retryAfter = Self.retryAfter(in: headers)
+    }
+
+    /// Seconds or a date (RFC 9110, section 10.2.3). A date is compared with the server's own clock, since ours may differ.
+    private static func retryAfter(in headers: HTTPHeaders) -> Duration? {
+        guard let text = headers.first(name: "retry-after") else { return nil }
+        if let seconds = UInt32(text) { return .seconds(seconds) }
+        guard let then = HTTPDate.milliseconds(text), let now = headers.first(name: "date").flatMap(HTTPDate.milliseconds),
+            now <= then
+        else { return nil }
+        return .milliseconds(then - now)
+    }
+
+    package var status: UInt { if case .answered(let status, _) = kind { status } else { 0 } }
+    package var code: String { if case .answered(_, let code) = kind { code } else { "" } }
+
+    /// The server asks for fewer requests. The answer to a HEAD has no code, so the status alone must count too.
+    package var isThrottled: Bool { status == 429 || status == 503 || Self.throttlingCodes.contains(code) }
+
+    /// Another attempt may succeed.
+    package var isTransient: Bool {
+        kind == .unreachable || isThrottled || [408, 500, 502, 504].contains(status) || Self.transientCodes.contains(code)
+    }
+}

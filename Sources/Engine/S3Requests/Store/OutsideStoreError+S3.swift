@@ -1,0 +1,54 @@
+package import Engines
+import TextFormats
+
+extension OutsideStoreError {
+    private static let fullCodes: Set = ["QuotaExceeded", "InsufficientCapacity", "InsufficientStorage", "XMinioStorageFull"]
+
+    /// Ceph sends most errors without a message.
+    private static let advice = [
+        "AccessDenied": "the key must be allowed to list the bucket, and to put, get and delete its objects",
+        "AuthorizationHeaderMalformed": "check the region",
+        "InvalidAccessKeyId": "check the access key",
+        "NoSuchBucket": "create the bucket, or check its name and the addressing style",
+        "RequestTimeTooSkewed": "the clocks of this node and the store differ too much",
+        "SignatureDoesNotMatch": "check the secret key, and that no proxy changes the Host header",
+    ]
+
+    /// - Parameter readsKey: whether the request was the GET of an object. Nothing else can show that a key is missing.
+    package init(_ failure: S3Failure, readsKey: Bool) {
+        let kind = readsKey && failure.status == 404 && failure.code == "NoSuchKey" ? Kind.missing : Self.kind(of: failure)
+        var advice = kind == .full ? nil : Self.advice[failure.code]
+        if (300..<400).contains(failure.status) { advice = "redirects are not followed: check the URL and the region" }
+        if failure.status == 413 { advice = "the server and its proxies must accept uploads of 9 MiB" }
+        self.init(kind, failure.description.withoutSurroundingSpace.printable + (advice.map { " (\($0))" } ?? ""))
+    }
+
+    private static func kind(of failure: S3Failure) -> Kind {
+        let (status, code) = (failure.status, failure.code)
+        if failure.isTimeout || status == 408 || status == 504 || code == "RequestTimeout" { return .slow }
+        // Garage tells a quota from other refusals only by its message.
+        if status == 507 || fullCodes.contains(code) || (status == 403 && failure.description.contains(" quota ")) {
+            return .full
+        }
+        if status == 429 || S3Failure.throttlingCodes.contains(code) { return .throttled }
+        // A load balancer without a server, or a server without a quorum.
+        if failure.kind == .unreachable || status == 502 || status == 503 { return .unreachable }
+        if status == 401 || status == 403 || ["AccessDenied", "AuthorizationHeaderMalformed"].contains(code) { return .denied }
+        return .failed
+    }
+}
+
+extension S3Client {
+    func classifying<Value>(readsKey: Bool = false, _ body: () async throws -> Value) async throws(OutsideStoreError) -> Value {
+        do { return try await body() } catch { throw classify(error, readsKey: readsKey) }
+    }
+
+    func classify(_ error: any Error, readsKey: Bool = false) -> OutsideStoreError {
+        guard let failure = error as? S3Failure else {
+            return OutsideStoreError(.failed, error is CancellationError ? "the request was cancelled" : "\(error)")
+        }
+        var classified = OutsideStoreError(failure, readsKey: readsKey)
+        if classified.kind == .denied, let problem = keys.problem { classified.description += "; \(problem)" }
+        return classified
+    }
+}

@@ -1,0 +1,119 @@
+package import Engines
+import MetadataState
+package import NIOCore
+import NIOHTTP1
+import TextFormats
+
+/// A bucket of Ceph's gateway, SeaweedFS, Garage, AWS or another S3 server, as an outside store.
+package struct S3OutsideStore: OutsideStore {
+    /// S3 allows 1,000, but some servers delete them one after another before they answer.
+    private static let deletionCountMax = 250
+    /// Ends the listing of a server that keeps returning empty pages.
+    private static let emptyPageCountMax = 1000
+
+    let client: S3Client
+    let bucket: String
+    /// Empty, or ends with a slash.
+    let root: String
+    let checksums = UploadChecksum.Choice()
+
+    /// - Parameter timeoutSeconds: for which the server may be silent.
+    package init(_ client: S3Client, bucket: String, prefix: String, timeoutSeconds: Int64) {
+        var client = client
+        client.seconds = timeoutSeconds
+        client.backoff = .outsideStore(timeout: .seconds(timeoutSeconds))
+        self.client = client
+        self.bucket = bucket
+        root = prefix.split(separator: "/").map { "\($0)/" }.joined()
+    }
+
+    package var location: String { "\(bucket)/\(root) at \(client.host)" }
+
+    package func put(_ key: String, _ bytes: ByteBuffer) async throws(OutsideStoreError) {
+        let checksum = checksums.current
+        // Off the event loop of a server's request.
+        let headers = await Task.detached { checksum.headers(for: bytes) }.value
+        try await client.classifying {
+            try await retrying(with: client.backoff) {
+                do { try await putOnce(key, bytes, headers: headers) } catch let failure as S3Failure where failure.isDamage {
+                    throw S3Failure("the upload was damaged on its way: \(failure)", kind: .unreachable)
+                }
+            }
+        }
+        if checksums.isDue(afterUploading: bytes.readableBytes) { Task.detached { _ = try? await chooseChecksum() } }
+    }
+
+    func putOnce(_ key: String, _ bytes: ByteBuffer, headers: [String: String?]) async throws {
+        var request = S3Client.Request(
+            method: .PUT, bucket: bucket, key: try ObjectKey(Array((root + key).utf8)), headers: headers)
+        request.headers["content-type"] = "application/octet-stream"
+        request.payload = bytes
+        // Some web servers answer 200 to anything.
+        guard try await client.send(request).headers.contains(name: "etag") else {
+            throw S3Failure("the response to an upload has no ETag; is this an S3 endpoint?")
+        }
+    }
+
+    package func get(_ key: String, range: Range<UInt64>?) async throws(OutsideStoreError) -> any OutsideStream {
+        try await client.classifying(readsKey: true) { () async throws -> any OutsideStream in
+            let download = ResumingDownload(
+                client, .init(bucket: bucket, key: try ObjectKey(Array((root + key).utf8))), range: range)
+            try await download.start()
+            return download
+        }
+    }
+
+    package func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage {
+        try await client.classifying { () async throws -> OutsidePage in
+            var request = S3Client.Request(
+                bucket: bucket, query: ["list-type": "2", "encoding-type": "url", "prefix": root + prefix])
+            // SeaweedFS lists nothing after a key that comes before the prefix.
+            if let key, !key.isEmpty, !key.utf8.lexicographicallyPrecedes(prefix.utf8) {
+                request.query["start-after"] = root + key
+            }
+            for _ in 0..<Self.emptyPageCountMax {
+                let document = try await client.document("ListBucketResult", request)
+                let page = try OutsidePage(document, root: root, prefix: prefix)
+                if page.entries.contains(where: { $0.key == key }) { break }
+                if page.isLast || !page.entries.isEmpty { return page }
+                guard let token = document.child("NextContinuationToken") else { break }
+                request.query["continuation-token"] = token.text
+            }
+            throw S3Failure("the listing does not advance")
+        }
+    }
+
+    package func delete(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> {
+        try await client.classifying { () async throws -> Set<String> in
+            var gone: Set<String> = []
+            var failure: (any Error)?
+            for start in stride(from: 0, to: keys.count, by: Self.deletionCountMax) {
+                do { gone.formUnion(try await delete(batch: keys[start...].prefix(Self.deletionCountMax))) } catch {
+                    failure = error
+                    // Keys that cannot be deleted must not hold up the others, but a server that is down gets no more requests.
+                    guard (error as? S3Failure)?.isTransient == false else { break }
+                }
+            }
+            if gone.isEmpty, let failure { throw failure }
+            return gone
+        }
+    }
+
+    private func delete(batch keys: ArraySlice<String>) async throws -> [String] {
+        let objects = keys.map { key in
+            let text = (root + key).replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
+            return "<Object><Key>\(text)</Key></Object>"
+        }
+        let request = S3Client.Request(
+            method: .POST, bucket: bucket, query: ["delete": ""], headers: ["content-type": "application/xml"],
+            body: Array("<Delete>\(objects.joined())</Delete>".utf8))
+        let result = try await retrying(with: client.backoff) { try await client.document("DeleteResult", request) }
+        // Garage reports a key that did not exist as an error.
+        let confirmed = result.children.filter { $0.name == "Deleted" || $0.value("Code") == "NoSuchKey" }
+        let names = Set(confirmed.compactMap { $0.child("Key")?.text })
+        let gone = keys.filter { names.contains(root + $0) }
+        guard gone.isEmpty else { return gone }
+        let code = String((result.child("Error")?.value("Code") ?? "no reason given").prefix(64))
+        throw S3Failure("the server deleted none of the keys: \(code)", kind: .answered(status: 200, code: code))
+    }
+}

@@ -1,0 +1,83 @@
+"""How a server reaches a real outside store: its configuration, TLS, addressing, keys, and what `store check` finds."""
+
+import os
+import subprocess
+
+import pytest
+from support.admin import rustfs_admin
+from support.clients import make_client
+from support.outside import place, stores_section
+from support.server import write_configuration
+from test_process import make_certificate
+
+
+def start(server, *stores):
+    write_configuration(server.configuration, stores_section(*stores) + "storage: {cache_bytes: 0}\n")
+    return server.start()
+
+
+def check(server, name="far", code=0):
+    run = rustfs_admin("store", "check", name, "--endpoint", server.admin_url)
+    assert run.code == code, run
+    return run.out + run.err
+
+
+def test_the_check_passes_over_tls_and_explains_wrong_settings(own_server, make_outside, tmp_path):
+    make_certificate(tmp_path)
+    far = make_outside(tls=(tmp_path / "cert.pem", tmp_path / "key.pem"))
+    wrong = {
+        "untrusted": ({"ca_file": None}, "certificate"),
+        "secret": ({"secret_key_file": None, "secret_key": "not-the-secret"}, "403"),
+        "bucket": ({"bucket": "no-such-bucket"}, "NoSuchBucket"),
+    }
+    usual = {"ca_file": tmp_path / "cert.pem"}
+    start(own_server, far.settings(**usual), *(far.settings(name=name, prefix=name, **usual | odd) for name, (odd, _) in wrong.items()))
+    assert "the store verifies none" not in check(own_server)
+    assert far.keys() == {} and far.proxy.connections < far.proxy.count() / 2
+    for name, (_, cause) in wrong.items():
+        said = check(own_server, name, code=1)
+        assert cause in said and "not-the-secret" not in said
+
+
+def test_the_check_finds_bucket_settings_that_would_defeat_us(own_server, outside):
+    if outside.kind != "ceph":
+        pytest.skip("the other stores lack some of these settings, and virtual-hosted names")
+    outside.s3.delete_bucket(Bucket=outside.bucket)
+    outside.s3.create_bucket(Bucket=outside.bucket, ObjectLockEnabledForBucket=True)
+    rule = {"ID": "tidy", "Status": "Enabled", "Filter": {"Prefix": "a/"}, "Expiration": {"Days": 30}}
+    outside.s3.put_bucket_lifecycle_configuration(Bucket=outside.bucket, LifecycleConfiguration={"Rules": [rule]})
+    start(own_server, outside.settings(url=outside.url.replace("127.0.0.1", "localhost"), addressing="virtual", prefix="/a/b/"))
+    said = check(own_server, code=1)
+    assert "would free no space" in said and "could not be deleted" in said and "'tidy' would delete" in said
+    assert {request.headers["host"].partition(":")[0] for request in outside.proxy.requests} == {f"{outside.bucket}.localhost"}
+    assert all(request.target.startswith(("/a/b/", "/?")) for request in outside.proxy.requests)
+
+
+def test_keys_are_replaced_without_a_restart(own_server, outside, tmp_path):
+    access, body = tmp_path / "access", os.urandom(200_000)
+    access.write_text("a-revoked-key\n")
+    s3 = make_client(start(own_server, outside.settings(access_key=None, access_key_file=access)))
+    s3.create_bucket(Bucket="data")
+    access.write_text("")
+    assert f"the key file '{access}'" in check(own_server, code=1)
+    access.write_text(outside.access_key + "\r\n", encoding="utf-16")
+    place(own_server, "data", "far")
+    s3.put_object(Bucket="data", Key="k", Body=body)
+    assert s3.get_object(Bucket="data", Key="k")["Body"].read() == body and len(outside.segments()) == 1
+
+
+def test_all_mistakes_in_the_configuration_are_reported_at_once(own_server, outside):
+    stores = stores_section(
+        outside.settings(access_key=None, secret_key_file="/no/such", keep_days=0),
+        outside.settings(storage_class="STANDARD"),
+        outside.settings(name="twin"),
+        outside.settings(name="Third", bucket="s3://bodies", url=outside.url.replace("http", "https"), ca_file="/dev/null"),
+    )
+    write_configuration(own_server.configuration, stores + f"storage: {{cache_path: {own_server.data}}}\n")
+    run = subprocess.run([*own_server.command(), "--check-config"], capture_output=True, text=True, timeout=60, check=False)
+    problems = [
+        "stores[0].access_key: is missing", "stores[0].secret_key_file: '/no/such' cannot be opened", "stores[0].keep_days: is 0",
+        "stores[1].storage_class: is 'STANDARD'", "stores[2].bucket: is also used by the store 'far'", "stores[3].name: is 'Third'",
+        "stores[3].bucket: is 's3://bodies'", "stores[3].ca_file: '/dev/null'", "storage.cache_path: ",
+    ]
+    assert run.returncode != 0 and [problem for problem in problems if problem not in run.stderr] == [], run.stderr

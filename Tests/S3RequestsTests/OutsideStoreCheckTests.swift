@@ -1,0 +1,52 @@
+import Engines
+import NIOCore
+import Testing
+
+/// Breaks the promise that one step of the check is about.
+private actor FlawedStore: OutsideStore {
+    private actor Stream: OutsideStream {
+        private var bytes: ByteBuffer?
+
+        init(_ bytes: ByteBuffer?) { self.bytes = bytes }
+
+        func next() -> ByteBuffer? { bytes.take() }
+    }
+
+    private let flaw: String
+    private(set) var objects: [String: ByteBuffer] = [:]
+
+    init(_ flaw: String) { self.flaw = flaw }
+
+    func put(_ key: String, _ bytes: ByteBuffer) {
+        objects[key] = flaw == "segments" ? bytes.getSlice(at: 0, length: 8 << 20) ?? bytes : bytes
+    }
+
+    func get(_ key: String, range: Range<UInt64>?) throws(OutsideStoreError) -> any OutsideStream {
+        guard let bytes = objects[key] else { throw OutsideStoreError(flaw == "missing keys" ? .denied : .missing, "") }
+        guard let range = range?.clamped(to: 0..<UInt64(bytes.readableBytes)) else { return Stream(bytes) }
+        return Stream(bytes.getSlice(at: flaw == "ranges" ? 0 : Int(range.lowerBound), length: range.count))
+    }
+
+    func list(prefix: String, after key: String?) -> OutsidePage {
+        let start = flaw == "listing" ? "" : key ?? ""
+        let found = objects.filter { $0.key.hasPrefix(prefix) && $0.key > start }.sorted { $0.key < $1.key }
+        return OutsidePage(flaw == "writing" ? [] : found.map { ($0.key, UInt64($0.value.readableBytes)) }, isLast: true)
+    }
+
+    func delete(_ keys: [String]) -> Set<String> {
+        Set(keys.filter { objects.removeValue(forKey: $0) != nil || flaw != "deleting" })
+    }
+}
+
+@Suite("Checking a store")
+struct OutsideStoreCheckTests {
+    @Test(
+        "A flaw fails its own step, and nothing is left behind",
+        arguments: ["", "missing keys", "writing", "segments", "ranges", "listing", "deleting"])
+    func flaws(flaw: String) async {
+        let store = FlawedStore(flaw)
+        let check = await OutsideStoreCheck(store)
+        #expect(check.findings.filter { $0.outcome == .failed }.map(\.name).joined() == flaw)
+        #expect(await store.objects.isEmpty)
+    }
+}
