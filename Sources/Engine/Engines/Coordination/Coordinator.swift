@@ -1,16 +1,23 @@
 package import Logging
 package import MetadataState
 
-/// The background work for leases, external bodies and request ids, and the reads that go with them. Every node runs one.
+/// The background work for leases, external bodies, request ids and outside stores, and the reads that go with them. Every node
+/// runs one.
 package final class Coordinator: Sendable {
     package let engine: any CoordinatedEngine
     package let leases: LeaseService
+    package let mover: OutsideMover
+    package let collector: OutsideCollector
+    package let scrub: OutsideScrub
     private let logger: Logger
     private let isInCharge: @Sendable () -> Bool
 
     package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
         (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
         leases = LeaseService(engine, logger: logger, isInCharge: isInCharge)
+        mover = OutsideMover(engine, logger: logger, isInCharge: isInCharge)
+        collector = OutsideCollector(engine, logger: logger, isInCharge: isInCharge)
+        scrub = OutsideScrub(engine, logger: logger, isInCharge: isInCharge)
     }
 
     /// See `MetadataReader.releasedBodies`. The read is linearizable, because a body that is used again leaves the queue.
@@ -37,9 +44,12 @@ package final class Coordinator: Sendable {
     /// Returns when cancelled.
     package func run() async {
         async let keeping: Void = leases.run()
+        async let moving: Void = mover.run()
+        async let collecting: Void = collector.run()
+        async let scrubbing: Void = scrub.run()
         async let counting: Void = repeatedly(every: .seconds(1), countExternalBodies)
         await repeatedly(every: .milliseconds(RequestRecord.retentionMilliseconds / 2), forgetRequests)
-        _ = await (keeping, counting)
+        _ = await (keeping, moving, collecting, scrubbing, counting)
     }
 
     private var isActive: Bool { !Task.isCancelled && isInCharge() && engine.canStore(.coordination) }

@@ -7,6 +7,8 @@ package protocol LeaderLink: Sendable {
     /// Below `ClusterVersion.coordination`: whether no member seems to keep the leader from raising the version.
     var expectsCoordination: Bool { get }
 
+    /// An index that every member has applied; 0 while one of them has not said how far it is.
+    func indexAppliedByAll() async -> UInt64
     /// Asks once. - Returns: nil if no answer came, for example because the leader has changed. Asking again does no harm.
     func ask(_ question: LeaseQuestion) async -> LeaseAnswer?
     /// Sets who answers the other nodes' questions here.

@@ -31,6 +31,8 @@ extension RaftNode: LeaderLink {
     package var leaderTerm: UInt64 { leaseCalls.withLock { $0.term } }
     package var expectsCoordination: Bool { leaseCalls.withLock { $0.expectsCoordination } }
 
+    package func indexAppliedByAll() async -> UInt64 { await status().peers.map { $0.appliedIndex ?? 0 }.min() ?? 0 }
+
     package func ask(_ question: LeaseQuestion) async -> LeaseAnswer? {
         await withCheckedContinuation { (caller: CheckedContinuation<LeaseAnswer?, Never>) in
             let input = leaseCalls.withLock { calls -> Input? in

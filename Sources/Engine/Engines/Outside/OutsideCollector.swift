@@ -1,0 +1,195 @@
+package import Logging
+package import MetadataState
+import Synchronization
+
+/// Runs a `CollectionRound` for each outside store on the node in charge, and serves the operator's commands on any node.
+package final class OutsideCollector: Sendable {
+    /// The first two count for this process. The others are from its last round, while it is in charge.
+    package struct Figures: Sendable {
+        package var deletedCount: UInt64 = 0
+        package var failureCount: UInt64 = 0
+        package var heldCount: UInt64 = 0
+        package var heldBytes: UInt64 = 0
+        package var isStopped = false
+        package var problem: String?
+        package var waiting: String?
+    }
+
+    private static let retryDelay = Duration.seconds(60)
+
+    private let engine: any CoordinatedEngine
+    private let logger: Logger
+    private let isInCharge: @Sendable () -> Bool
+    private let counted = Mutex<[String: Figures]>([:])
+
+    /// By the name of the store.
+    package var figures: [String: Figures] { counted.withLock { $0 } }
+
+    package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
+        (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
+    }
+
+    private var settings: OutsideSettings { engine.outside.settings }
+    private var hourMilliseconds: UInt64 { max(settings.day.milliseconds / 24, 1000) }
+
+    /// Returns when cancelled, or at once if no store is configured.
+    package func run() async {
+        await withDiscardingTaskGroup { group in
+            for store in settings.stores { group.addTask { await self.run(store) } }
+        }
+    }
+
+    private func run(_ store: OutsideSettings.Store) async {
+        var next: (lineage: OutsideID, time: ContinuousClock.Instant)?
+        while !Task.isCancelled {
+            let state = try? engine.publication.view().outside
+            if isInCharge(), let lineage = state?.lineage, state?[store: store.name] != nil {
+                // A new lineage gets its owner's claim at once.
+                if next.map({ $0.lineage != lineage || $0.time <= .now }) ?? true, engine.passedMilliseconds > 0 {
+                    let hour = Duration.milliseconds(hourMilliseconds)
+                    let isDone = await collect(store, lineage)
+                    next = (lineage, ContinuousClock.now + (isDone ? hour : min(hour, Self.retryDelay)))
+                }
+            } else if next != nil {
+                next = nil
+                record(CollectionRound.Report(), of: store.name)
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    private func collect(_ store: OutsideSettings.Store, _ lineage: OutsideID) async -> Bool {
+        let (passed, day) = (engine.passedMilliseconds, settings.day)
+        do throws(EngineError) {
+            try await ReservationExpiry.steps(before: passed - min(passed, ReservationExpiry.lifetimeMilliseconds(day)))
+                .run(in: nil, named: store.name, on: engine)
+            let round = CollectionRound(
+                store: store.name, lineage: lineage, keepMilliseconds: UInt64(store.keepDays) * day.milliseconds,
+                passed: passed,
+                appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max))
+            record(try await perform(round.steps, in: store.name), of: store.name)
+            return true
+        } catch {
+            guard !Task.isCancelled, isInCharge() else { return false }
+            let problem = error.detail.isEmpty ? "\(error)" : error.detail
+            let before = update(store.name) {
+                $0.failureCount += 1
+                if !$0.isStopped { $0.problem = problem }
+            }
+            if before.problem == nil {
+                logger.warning(
+                    "Collection in an outside store was interrupted; will retry",
+                    metadata: ["store": "\(store.name)", "error": "\(problem)"])
+            }
+            return false
+        }
+    }
+
+    private func record(_ report: CollectionRound.Report, of store: String) {
+        let before = update(store) {
+            $0.deletedCount += report.deletedCount
+            ($0.heldCount, $0.heldBytes, $0.isStopped) = (report.heldCount, report.heldBytes, report.isStopped)
+            ($0.problem, $0.waiting) = (report.problem, report.waiting)
+            if report.problem != nil { $0.failureCount += 1 }
+        }
+        if let problem = report.problem, problem != before.problem {
+            logger.error(
+                "Collection in an outside store needs attention", metadata: ["store": "\(store)", "problem": "\(problem)"])
+        }
+    }
+
+    /// - Returns: the figures before the change.
+    private func update(_ store: String, _ change: (inout Figures) -> Void) -> Figures {
+        counted.withLock {
+            let before = $0[store] ?? Figures()
+            change(&$0[store, default: before])
+            return before
+        }
+    }
+
+    private func perform<Value>(_ steps: OutsideSteps<Value>, in store: String) async throws(EngineError) -> Value {
+        // Looking at claims must not register a store, and one that is not registered has no marker.
+        var client = settings.stores.first { $0.name == store }?.client
+        if try engine.publication.view().outside?[store: store] != nil {
+            client = try await engine.outside.verifiedStore(store, afresh: true)
+        }
+        return try await steps.run(in: client, named: store, on: engine)
+    }
+
+    // MARK: For the operator
+
+    /// The claims in all lineages, also those of other clusters that share a store.
+    package func claims() async throws(EngineError) -> [(store: String, claim: OutsideClaim)] {
+        var claims: [(store: String, claim: OutsideClaim)] = []
+        for store in settings.stores.map(\.name) {
+            for claim in try await perform(LineageSurvey.all, in: store).flatMap(\.claims) { claims.append((store, claim)) }
+        }
+        return claims
+    }
+
+    package func lineages() async throws(EngineError) -> [(store: String, lineage: OutsideID, role: String)] {
+        var found: [(store: String, lineage: OutsideID, role: String)] = []
+        for store in settings.stores.map(\.name) {
+            let surveys = try await perform(LineageSurvey.all, in: store)
+            let known = try await engine.view(.linearizable).outside?.lineages
+            for survey in surveys {
+                let id = survey.lineage
+                if id == known?.own {
+                    found.append((store, id, "own"))
+                } else if let other = known?[store: store].others.first(where: { $0.id == id }) {
+                    found.append((store, id, other.phase == .inherited ? "inherited" : "adopted"))
+                } else if surveys.contains(where: { $0.hasOwner && ($0.lineage == id || survey.adopters.contains($0.lineage)) })
+                {
+                    if !survey.claims.isEmpty { found.append((store, id, "foreign")) }
+                } else if try await perform(LineageSurvey.hasBodies(in: id), in: store) {
+                    found.append((store, id, "abandoned"))
+                }
+            }
+        }
+        return found
+    }
+
+    /// - Returns: false if no store has such a claim.
+    package func dropClaim(_ name: String) async throws(EngineError) -> Bool {
+        let (own, now) = (try await engine.view(.linearizable).outside?.lineage, engine.time.now)
+        let check = OutsideClaim.checkDrop(of: name, by: own, activeSince: now - min(now, 3 * hourMilliseconds))
+        for store in settings.stores { try await perform(check, in: store.name) }
+        var count = 0
+        for store in settings.stores { count += try await perform(OutsideClaim.drop(name), in: store.name) }
+        return count > 0
+    }
+
+    /// Deletion begins after `keep_days`. Adopting the cluster's own lineage ends a stop that a clone or a rollback has caused.
+    package func adopt(_ lineage: OutsideID) async throws(EngineError) {
+        // A cluster that has stored nothing yet gets its lineage here.
+        for store in settings.stores { _ = try await engine.outside.verifiedStore(store.name) }
+        let view = try await engine.view(.linearizable)
+        let unknown = EngineError(.preconditionFailed, "no outside store has lineage \(lineage)")
+        guard let lineages = view.outside?.lineages else { throw unknown }
+        let own = lineages.own
+        if lineage == own { return try await fork(LineageFork(from: own, at: view.applied.index, to: .random()), lineages) }
+        var changes: [OutsideChange] = []
+        for store in settings.stores {
+            let adoption = Adoption(of: lineage, by: own, store: store.name)
+            if try await perform(adoption.check, in: store.name) { changes.append(adoption.change) }
+        }
+        guard !changes.isEmpty else { throw unknown }
+        for change in changes { try await commit(change) }
+    }
+
+    private func fork(_ fork: LineageFork, _ lineages: OutsideLineages) async throws(EngineError) {
+        var stopped: String?
+        for store in settings.stores where stopped == nil {
+            if try await perform(fork.isNeeded, in: store.name) { stopped = store.name }
+        }
+        guard let stopped else { throw EngineError(.preconditionFailed, "this cluster already owns that lineage") }
+        for store in settings.stores { try await perform(fork.prepare(lineages[store: store.name]), in: store.name) }
+        try await commit(fork.change(store: stopped))
+    }
+
+    private func commit(_ change: OutsideChange) async throws(EngineError) {
+        guard try await engine.writeUntilCancelled(change) == 1 else {
+            throw EngineError(.preconditionFailed, "the cluster's lineage has changed meanwhile")
+        }
+    }
+}

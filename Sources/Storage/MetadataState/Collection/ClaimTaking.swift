@@ -1,0 +1,86 @@
+/// Claims a state in its lineage and in each ancestor. It needs the store only, so it works without a running engine.
+package struct ClaimTaking: Sendable {
+    package let name: String
+    private let lineages: OutsideLineages
+    private let index: UInt64
+    private let successor: OutsideID?
+
+    /// - Parameter name: must never be used again.
+    package init(backup name: String, of lineages: OutsideLineages, at index: UInt64) {
+        (self.name, self.lineages, self.index, successor) = (name, lineages, index, nil)
+    }
+
+    /// - Parameter lineages: as they are in the snapshot file, before the fork.
+    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
+        name = OutsideClaim.name(ofCluster: successor)
+        (self.lineages, self.index, self.successor) = (lineages, index, successor)
+    }
+
+    /// - Returns: false if copies of the state may have been deleted. The claim is removed from this store then.
+    package func steps(in store: String) -> OutsideSteps<Bool> {
+        let own = lineages.own
+        let holder = successor ?? own
+        let claims =
+            lineages[store: store].ancestorClaims(named: name, holder: holder)
+            + [OutsideClaim(name: name, lineage: own, index: index, holder: holder)]
+        // A cluster made from the backup must see that the lineage has an owner, even before the owner's first round.
+        let owning = StoreSteps.put(OutsideClaim(ownerOf: own).askedKey, unless: successor != nil)
+        let taking = OutsideSteps<Bool>.each(claims[...], from: true) { isWhole, claim in
+            isWhole ? claim.take(history: claims.map(\.lineage)) : .done(false)
+        }
+        return owning.then { _ in taking }.then { isWhole in
+            StoreSteps.delete(isWhole ? [] : claims.flatMap(\.keys)).then { _ in .done(isWhole) }
+        }
+    }
+}
+
+extension CollectionRecord {
+    func ancestorClaims(named name: String, holder: OutsideID) -> [OutsideClaim] {
+        others.filter(\.isAncestor).map { OutsideClaim(name: name, lineage: $0.id, index: $0.forkIndex, holder: holder) }
+    }
+}
+
+extension OutsideClaim {
+    /// Writes before it reads, as a round does, so that one of the two sees the other.
+    /// - Parameter history: the lineages of the claimed state, oldest first.
+    func take(history: [OutsideID]) -> OutsideSteps<Bool> {
+        .put(askedKey) {
+            LineageSurvey.of(lineage).then { survey in
+                guard isWhole(survey, heirs: history.drop { $0 != lineage }) else { return .done(false) }
+                return .put(acceptedKey) { .done(true) }
+            }
+        }
+    }
+
+    private func isWhole(_ survey: LineageSurvey, heirs: ArraySlice<OutsideID>) -> Bool {
+        let vouchers = survey.claims.filter { $0.isAccepted && $0.index == index }
+        // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage.
+        if survey.adopters.allSatisfy({ heirs.contains($0) }) { return survey.horizon <= index || !vouchers.isEmpty }
+        // Any other adopter disregards the claims of its own descendants here, so those prove nothing.
+        return vouchers.contains { heirs.contains($0.holder) }
+    }
+
+    /// Drops the claim in every lineage of a store. - Returns: in how many it was.
+    package static func drop(_ name: String) -> OutsideSteps<Int> {
+        LineageSurvey.all.then { surveys in
+            let claims = surveys.flatMap(\.claims).filter { $0.name == name }
+            return StoreSteps.delete(claims.flatMap(\.keys)).then { _ in .done(claims.count) }
+        }
+    }
+
+    /// Refuses the claim of a cluster that has collected since that time. It catches an operator's mistake, and nothing relies on it.
+    package static func checkDrop(of name: String, by own: OutsideID?, activeSince: UInt64) -> OutsideSteps<Void> {
+        guard let cluster = cluster(named: name) else { return .done(()) }
+        guard cluster != own else { return .refused(EngineError(.preconditionFailed, "\(name) is this cluster's own claim")) }
+        return LineageSurvey.of(cluster).then { survey in
+            // A date in the future must not block the drop for ever.
+            let recent = activeSince...(activeSince + LifecycleDay.real.milliseconds)
+            guard let last = survey.rounds.last, recent.contains(last.milliseconds) else { return .done(()) }
+            return .refused(
+                EngineError(
+                    .preconditionFailed,
+                    "\(name) belongs to a cluster that was running within the last three hours; stop it for good, and try again later"
+                ))
+        }
+    }
+}

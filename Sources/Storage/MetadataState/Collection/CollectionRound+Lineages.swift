@@ -1,0 +1,123 @@
+/// The part of a round that concerns ancestors and adopted lineages.
+extension CollectionRound {
+    private var clusterName: String { OutsideClaim.name(ofCluster: lineage) }
+
+    // MARK: Adopting
+
+    /// The delay lets members and reads finish with a replaced state, and lets an owner that is still alive renew its claim.
+    func takeOverAdopted(_ progress: Progress) -> OutsideSteps<Progress> {
+        let due = progress.others.filter {
+            $0.adoptionIndex > 0 && $0.adoptionIndex <= appliedByAll && isOld($0.adoptionMilliseconds)
+        }
+        return .each(due[...], from: progress) { progress, other in
+            retire(other).then { end(other, $0, progress) }.then { obstacle in
+                var next = progress
+                if let obstacle { next.report.waiting = obstacle } else { next.owned.insert(other.id) }
+                return .done(next)
+            }
+        }
+    }
+
+    /// Drops the claims that this cluster had before a restore. - Returns: what is in the lineage then.
+    private func retire(_ other: OtherLineage) -> OutsideSteps<LineageSurvey> {
+        LineageSurvey.of(other.id).then { survey in
+            guard other.isRetired(survey), survey.hasOwner || other.phase == .adopted else { return .done(survey) }
+            return OutsideClaim.drop(OutsideClaim.name(ofCluster: other.id)).then { _ in LineageSurvey.of(other.id) }
+        }
+    }
+
+    /// The end is a horizon beyond every index, so it too is put before the claims are listed. - Returns: the obstacle, if any.
+    private func end(_ other: OtherLineage, _ survey: LineageSurvey, _ progress: Progress) -> OutsideSteps<String?> {
+        if let obstacle = other.obstacle(among: survey.claims, own: lineage, ownClaims: progress.claims) {
+            return .done(obstacle)
+        }
+        return StoreSteps.put(HorizonKey.end(of: other.id, by: lineage), unless: survey.adopters.contains(lineage)).then { _ in
+            LineageSurvey.claimsBeforeDeleting(in: other.id).then {
+                .done(other.obstacle(among: $0, own: lineage, ownClaims: progress.claims))
+            }
+        }
+    }
+
+    /// Deletes the copies without a record. No entry can add a record for a lineage other than our own.
+    /// - Returns: `count` plus the number of copies.
+    private func sweep(_ other: OutsideID, after key: String?, count: UInt64) -> OutsideSteps<UInt64> {
+        .list(prefix: OutsideCopy.prefix(of: other), after: key) { keys, isLast in
+            read { (state, _) throws(MetadataReadError) in
+                var (unknown, total) = ([String](), count)
+                for key in keys {
+                    // The store's name is not compared, in case two names stand for one bucket.
+                    guard let (copy, segment) = OutsideCopy.parse(key, store: store),
+                        try !state.copies(of: copy.body).contains(where: { $0.copy.keyPrefix == copy.keyPrefix })
+                    else { continue }
+                    unknown.append(key)
+                    if segment == 0 { total += 1 }
+                }
+                return StoreSteps.delete(unknown).then { [total] _ in
+                    guard isLast else { return sweep(other, after: keys.last, count: total) }
+                    return write(.swept, other).then { _ in .done(total) }
+                }
+            }
+        }
+    }
+
+    // MARK: Letting go
+
+    func tidyLineages(_ progress: Progress) -> OutsideSteps<Report> {
+        if progress.others.isEmpty { return .done(progress.report) }
+        let adopted = progress.others.filter { progress.owned.contains($0.id) }
+        let sweeping = OutsideSteps<UInt64>.each(adopted[...], from: 0) { count, other in
+            let swept: OutsideSteps<UInt64> = other.phase == .swept ? .done(count) : sweep(other.id, after: nil, count: count)
+            return swept.then { count in leaveIfEmpty(other).then { _ in .done(count) } }
+        }
+        return sweeping.then { count in
+            leaveIfUnused(progress.others.filter { $0.phase == .inherited }, after: nil).then { _ in renewClaims() }.then {
+                problem in
+                var report = progress.report
+                report.deletedCount += count
+                report.problem = problem ?? report.problem
+                return .done(report)
+            }
+        }
+    }
+
+    /// The key that ends the lineage stays, so that its snapshot files are refused.
+    private func leaveIfEmpty(_ other: OtherLineage) -> OutsideSteps<Void> {
+        LineageSurvey.hasBodies(in: other.id).then { hasBodies in
+            if hasBodies { return .done(()) }
+            return LineageSurvey.of(other.id).then { survey in
+                StoreSteps.delete(survey.rounds.map { $0.key(in: other.id) }).then { _ in leave(other) }
+            }
+        }
+    }
+
+    /// All ancestors are left together, because a claim in one of them also protects the copies of those that it has adopted.
+    private func leaveIfUnused(_ ancestors: [OtherLineage], after copy: OutsideCopy?) -> OutsideSteps<Void> {
+        if ancestors.isEmpty { return .done(()) }
+        return read { (state, _) throws(MetadataReadError) in
+            let page = try state.copies(after: copy, countMax: StoreSteps.pageCount)
+            if page.contains(where: { $0.copy.store == store && $0.copy.lineage != lineage }) { return .done(()) }
+            guard page.count < StoreSteps.pageCount else { return leaveIfUnused(ancestors, after: page.last?.copy) }
+            return .each(ancestors[...], from: ()) { _, ancestor in leave(ancestor) }
+        }
+    }
+
+    private func leave(_ other: OtherLineage) -> OutsideSteps<Void> {
+        let claim = OutsideClaim(name: clusterName, lineage: other.id, index: other.forkIndex, holder: lineage)
+        return StoreSteps.delete(claim.keys).then { _ in write(.forget, other.id, index: other.adoptionIndex) }
+    }
+
+    /// Takes this cluster's claims again if someone has dropped them. - Returns: the problem, if that came too late.
+    private func renewClaims() -> OutsideSteps<String?> {
+        read { (_, record) throws(MetadataReadError) in
+            let claims = record.ancestorClaims(named: clusterName, holder: lineage)
+            return .each(claims[...], from: nil) { problem, claim in
+                LineageSurvey.of(claim.lineage).then { survey in
+                    if survey.claims.contains(where: { $0.name == claim.name && $0.isAccepted }) { return .done(problem) }
+                    let loss =
+                        "this cluster's claim on lineage \(claim.lineage) was dropped, so copies may be gone; scrub the store"
+                    return claim.take(history: claims.map(\.lineage) + [lineage]).then { .done($0 ? problem : loss) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,210 @@
+/// What a state knows about its own lineage and the others in its outside stores (docs/internals/outside-stores.md).
+package struct OutsideLineages: FieldRecord {
+    package private(set) var own: OutsideID
+    private var stores: [CollectionRecord] = []
+
+    package init(own: OutsideID) { self.own = own }
+
+    package subscript(store name: String) -> CollectionRecord {
+        get { stores.first { $0.store == name } ?? CollectionRecord(store: name) }
+        set { stores = (stores.filter { $0.store != name } + [newValue]).sorted { $0.store < $1.store } }
+    }
+
+    /// Begins a new lineage for a restored state. Adoptions are not inherited, because the adopter may still be running.
+    /// - Parameters:
+    ///   - index: the index of the state in the lineage that it leaves.
+    ///   - names: the stores in which it has live copies, and has therefore taken a claim.
+    package mutating func fork(to lineage: OutsideID, at index: UInt64, stores names: [String]) {
+        stores = names.sorted().map { name in
+            let older = self[store: name].others.filter(\.isAncestor).map { OtherLineage($0.id, forkIndex: $0.forkIndex) }
+            return CollectionRecord(store: name, others: older + [OtherLineage(own, forkIndex: index)])
+        }
+        own = lineage
+    }
+
+    /// After `fork` in a running cluster: adopts the lineage of the replaced state, and all that it had adopted.
+    package mutating func succeed(_ replaced: OutsideLineages, stores names: [String], isSoleOwner: Bool = true) {
+        for name in names {
+            for other in replaced[store: name].others where other.phase != .inherited {
+                self[store: name].adopt(other.id, finalRound: other.finalRound)
+            }
+            self[store: name].adopt(replaced.own, finalRound: isSoleOwner ? replaced[store: name].roundCount : nil)
+        }
+    }
+
+    /// - Returns: false if the change is outdated. Nothing has changed then.
+    package mutating func apply(_ change: LineageChange, at index: UInt64, milliseconds: UInt64, stores names: [String]) -> Bool
+    {
+        guard change.lineage == own, change.other != own, names.contains(change.store) else { return false }
+        var record = self[store: change.store]
+        switch (change.kind, change.other) {
+        case (.round, let token):
+            guard change.index < index else { return false }
+            record.beginRound(token: token.low, horizon: change.index, at: index, milliseconds: milliseconds)
+        case (.adopt, let other): record.adopt(other, finalRound: nil)
+        case (.swept, let other):
+            guard let place = record.others.firstIndex(where: { $0.id == other && $0.phase == .adopted }) else { return false }
+            record.others[place].phase = .swept
+        case (.forget, let other): record.others.removeAll { $0.id == other && $0.adoptionIndex == change.index }
+        case (.fork, let next):
+            let left = self
+            fork(to: next, at: change.index, stores: names)
+            // Unlike after a restore, a clone may still be using the lineage, so its owner's claim is left to the operator.
+            succeed(left, stores: names, isSoleOwner: false)
+            return true
+        }
+        self[store: change.store] = record
+        return true
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        own.append(to: &bytes)
+        bytes.appendList(stores)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        own = try OutsideID(&reader, bytes)
+        stores = try reader.readList(bytes)
+    }
+}
+
+/// The collector's progress in one outside store.
+package struct CollectionRecord: FieldRecord {
+    /// Only a key that was put very late can be older, because each round lists the horizon before it begins.
+    private static let tokenCountMax = 8
+
+    package var store: String
+    /// Oldest ancestor first. Only restores and `adopt` add to it.
+    package var others: [OtherLineage]
+    package private(set) var horizon: UInt64 = 0
+    package private(set) var roundCount: UInt64 = 0
+    /// The random numbers of the latest rounds, newest first.
+    private var tokens: [UInt64] = []
+
+    init(store: String, others: [OtherLineage] = []) { (self.store, self.others) = (store, others) }
+
+    func round(of token: UInt64) -> UInt64? { tokens.firstIndex(of: token).map { roundCount &- UInt64($0) } }
+
+    /// Whether a round of this state's history may have put the key.
+    func accounts(for key: HorizonKey) -> Bool {
+        guard key.round <= roundCount, key.index <= horizon else { return false }
+        return roundCount - key.round >= UInt64(tokens.count) || round(of: key.token) == key.round
+    }
+
+    fileprivate mutating func beginRound(token: UInt64, horizon: UInt64, at index: UInt64, milliseconds: UInt64) {
+        self.horizon = max(self.horizon, horizon)
+        roundCount &+= 1
+        tokens = [token] + tokens.prefix(Self.tokenCountMax - 1)
+        for place in others.indices where others[place].phase == .adopted && others[place].adoptionIndex == 0 {
+            (others[place].adoptionIndex, others[place].adoptionMilliseconds) = (index, milliseconds)
+        }
+    }
+
+    fileprivate mutating func adopt(_ id: OutsideID, finalRound: UInt64?) {
+        let place = others.firstIndex { $0.id == id } ?? others.count
+        if place == others.count { others.append(OtherLineage(id, forkIndex: 0)) }
+        others[place].phase = .adopted
+        if let finalRound { others[place].finalRound = finalRound }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.appendField(store)
+        bytes.appendList(others)
+        bytes.appendLittleEndian(horizon)
+        bytes.appendLittleEndian(roundCount)
+        bytes.append(UInt8(tokens.count))
+        for token in tokens { bytes.appendLittleEndian(token) }
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        store = try reader.readText(bytes)
+        others = try reader.readList(bytes)
+        horizon = try reader.readUInt64(bytes)
+        roundCount = try reader.readUInt64(bytes)
+        for _ in 0..<(try reader.readUInt8(bytes)) { tokens.append(try reader.readUInt64(bytes)) }
+    }
+}
+
+/// A lineage that the state descends from, has adopted, or both.
+package struct OtherLineage: FieldRecord {
+    package enum Phase: UInt8, Sendable {
+        /// We delete nothing there.
+        case inherited = 0
+        case adopted = 1
+        /// Adopted, and the keys without a record are gone.
+        case swept = 2
+    }
+
+    package var id: OutsideID
+    /// Where our history left it, as an index of its own log. 0: it is not an ancestor.
+    package var forkIndex: UInt64
+    package var phase = Phase.inherited
+    /// If this cluster owned it until a restore: our last round there. A later one is the work of a clone.
+    package var finalRound: UInt64?
+    /// Of the first round after the adoption, and 0 until then.
+    package var adoptionIndex: UInt64 = 0
+    package var adoptionMilliseconds: UInt64 = 0
+
+    init(_ id: OutsideID, forkIndex: UInt64) { (self.id, self.forkIndex) = (id, forkIndex) }
+
+    package var isAncestor: Bool { forkIndex > 0 }
+
+    package func append(to bytes: inout [UInt8]) {
+        id.append(to: &bytes)
+        bytes.appendLittleEndian(forkIndex)
+        bytes.append(phase.rawValue)
+        bytes.appendField(finalRound)
+        bytes.appendLittleEndian(adoptionIndex)
+        bytes.appendLittleEndian(adoptionMilliseconds)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        id = try OutsideID(&reader, bytes)
+        forkIndex = try reader.readUInt64(bytes)
+        phase = try reader.readCode(bytes)
+        finalRound = try reader.readNumber(bytes)
+        adoptionIndex = try reader.readUInt64(bytes)
+        adoptionMilliseconds = try reader.readUInt64(bytes)
+    }
+}
+
+/// A log entry's change to `OutsideLineages`.
+package struct LineageChange: FieldRecord {
+    package enum Kind: UInt8, Sendable {
+        /// Begins a round with the horizon `index`. The low half of `other` is its token.
+        case round = 0
+        case adopt = 1
+        case swept = 2
+        /// Removes `other` from the record, if `index` is still its adoption index.
+        case forget = 3
+        /// Leaves the lineage at `index` for the new one `other`, in all stores.
+        case fork = 4
+    }
+
+    package var kind: Kind
+    package var store: String
+    /// The proposer's own lineage. A restore outdates the change.
+    package var lineage: OutsideID
+    package var other: OutsideID
+    package var index: UInt64
+
+    package init(_ kind: Kind, _ other: OutsideID, index: UInt64 = 0, store: String, lineage: OutsideID) {
+        (self.kind, self.store, self.lineage, self.other, self.index) = (kind, store, lineage, other, index)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(kind.rawValue)
+        bytes.appendField(store)
+        lineage.append(to: &bytes)
+        other.append(to: &bytes)
+        bytes.appendLittleEndian(index)
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        kind = try reader.readCode(bytes)
+        store = try reader.readText(bytes)
+        lineage = try OutsideID(&reader, bytes)
+        other = try OutsideID(&reader, bytes)
+        index = try reader.readUInt64(bytes)
+    }
+}

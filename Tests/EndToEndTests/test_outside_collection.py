@@ -1,0 +1,126 @@
+"""The collector and the scrub against a real outside store. The claims of backups are in test_outside_backup.py."""
+
+import os
+import shutil
+
+import pytest
+
+from support.admin import ask, rustfs_admin
+from support.bodies import get, put
+from support.cluster import wait_until
+from support.outside import SEGMENT_BYTES, place, stores_section
+
+
+@pytest.fixture
+def start(own_cluster, outside):
+    """Starts a cluster that collects after a second, and returns its first node."""
+
+    def start(count=1, engine=None):
+        extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+        cluster = own_cluster(count, extra=extra, storage={"cache_bytes": 0})
+        node = cluster.nodes[0]
+        if engine:
+            cluster.write_configuration(node, engine=engine)
+            node.start().cluster.wait_until_ready()
+        else:
+            cluster.start()
+        assert node.client().request("PUT", "/far").status == 200
+        place(node, "far", "far")
+        return node
+
+    return start
+
+
+def write(node, outside, key, size=200_000):
+    """Returns the keys of the new segments."""
+    before = set(outside.segments())
+    assert put(node, f"/far/{key}", os.urandom(size)).status == 200
+    return sorted(set(outside.segments()) - before)
+
+
+def stores(node):
+    status, document = ask(node, "GET", "/stores")
+    assert status == 200, document
+    return document
+
+
+def wait_for_rounds(outside, count):
+    seen = set(outside.keys("/horizon/"))
+    goal = len(seen) + count
+    wait_until(lambda: seen.update(outside.keys("/horizon/")) or len(seen) >= goal, 60, "more rounds")
+
+
+def test_the_collector_waits_for_a_member_that_is_down(start, outside):
+    cluster = start(3).cluster
+    leader = cluster.leader()
+    kept, deleted = write(leader, outside, "kept"), write(leader, outside, "deleted")
+    absent = next(node for node in cluster.nodes if node is not leader)
+    absent.kill()
+    assert leader.client().request("DELETE", "/far/deleted").status == 204
+    wait_for_rounds(outside, 3)
+    assert set(outside.segments()) == {*kept, *deleted}
+    absent.start()
+    wait_until(lambda: stores(leader)["stores"][0]["released"]["copies"] == 0, 60, lambda: stores(leader))
+    assert list(outside.segments()) == kept
+
+
+def test_the_scrub_names_what_is_wrong_and_deletes_nothing(start, outside):
+    node = start(engine="local")
+    (whole,), (flipped,), (short,) = (write(node, outside, key) for key in ("whole", "flipped", "short"))
+    _, tail = write(node, outside, "long", SEGMENT_BYTES + 1)
+    status, report = ask(node, "POST", "/stores/far/scrub", {})
+    assert (status, report["copies"], report["findings"]) == (200, 4, [])
+
+    stray = whole[:-1] + "1"
+    outside.put(stray, b"stray")
+    outside.flip(flipped)
+    outside.put(short, b"short")
+    outside.delete(tail)
+    before = outside.segments()
+    done = rustfs_admin("store", "scrub", "far", "--output", "json", node=node)
+    assert done.code == 1, done
+    assert {(each["kind"], each["key"], each.get("object")) for each in done.document["findings"]} == {
+        ("stray", stray, None), ("damaged", flipped, "far/flipped"), ("damaged", short, "far/short"), ("missing", tail, "far/long")}
+    assert outside.segments() == before
+    with outside.proxy.fault("denied", method="GET", part=whole):
+        assert ask(node, "POST", "/stores/far/scrub", {})[0] == 503
+
+
+def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
+    heir, other = start(engine="local"), start(engine="local")
+    kept, lineage = write(heir, outside, "kept"), stores(other)["lineage"]
+    write(other, outside, "left")
+    wait_until(lambda: outside.keys(f"{lineage}/horizon/"), 60, "the first round")
+    own = stores(heir)["lineage"]
+    for refused, reason in ((lineage, f"claimed by cluster-{lineage}"), (own, "already owns"), ("0" * 32, "No outside store")):
+        assert reason in rustfs_admin("store", "adopt", refused, "--yes", node=heir).err
+    assert "own claim" in rustfs_admin("store", "drop-claim", f"cluster-{own}", "--yes", node=heir).err
+
+    other.kill()
+    wait_until(lambda: ask(heir, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})[0] == 200, 60, "the claim is dropped")
+    assert "abandoned" in rustfs_admin("store", "claims", node=heir).out
+    assert rustfs_admin("store", "adopt", lineage, "--yes", node=heir).code == 0
+    wait_until(lambda: list(outside.keys(lineage)) == [f"{lineage}/horizon/ended-{own}"], 60, lambda: outside.keys(lineage))
+    assert list(outside.segments()) == kept
+
+
+def test_a_directory_that_was_rolled_back_deletes_nothing_until_it_has_a_new_lineage(start, outside, tmp_path):
+    node = start(engine="local")
+    kept, lineage = write(node, outside, "kept"), stores(node)["lineage"]
+    node.stop()
+    shutil.copytree(node.data, tmp_path / "earlier")
+    node.start().cluster.wait_until_ready()
+    lost = write(node, outside, "lost")
+    wait_for_rounds(outside, 1)
+    node.stop()
+    shutil.rmtree(node.data)
+    shutil.move(tmp_path / "earlier", node.data)
+    node.start().cluster.wait_until_ready()
+
+    wait_until(lambda: "rolled back" in stores(node)["stores"][0].get("collector_problem", ""), 60, lambda: stores(node))
+    assert [each["key"] for each in ask(node, "POST", "/stores/far/scrub", {})[1]["findings"]] == lost
+    assert rustfs_admin("store", "adopt", lineage, "--yes", node=node).code == 0
+    kept += write(node, outside, "new")
+    wait_until(lambda: ask(node, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})[0] == 200, 60, "the claim is dropped")
+    wait_until(lambda: set(outside.segments()) == set(kept), 60, lambda: stores(node))
+    assert get(node, "/far/kept").status == 200 and "collector_problem" not in stores(node)["stores"][0]
