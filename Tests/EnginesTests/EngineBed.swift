@@ -131,6 +131,10 @@ extension ObjectEngine {
         try await put(key, .inline(ByteBuffer(string: text)), conditions: conditions)
     }
 
+    func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter {
+        try await makeBodyWriter(for: NewBody(bucket: EngineBed.bucket.name))
+    }
+
     /// Stores a body of a pattern that `seed` determines.
     func storeBody(_ byteCount: Int, seed: UInt8) async throws -> StoredBody {
         let writer = try await makeBodyWriter()

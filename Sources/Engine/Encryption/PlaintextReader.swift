@@ -22,7 +22,11 @@ package struct PlaintextReader<Base: ObjectBodyReader>: ObjectBodyReader {
     }
 
     package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
-        guard let encrypted else { return try await base.read(at: offset, maxByteCount: maxByteCount) }
+        try await read(at: offset, maxByteCount: maxByteCount, until: nil)
+    }
+
+    package func read(at offset: UInt64, maxByteCount: Int, until goal: UInt64?) async throws(EngineError) -> ByteBuffer {
+        guard let encrypted else { return try await base.read(at: offset, maxByteCount: maxByteCount, until: goal) }
         guard maxByteCount > 0, let part = encrypted.part(at: offset) else { return ByteBuffer() }
         let (size, nonceSize) = (UInt64(CipherLayout.blockByteCount), UInt64(CipherLayout.nonceByteCount))
         let start = offset - part.start
@@ -31,8 +35,10 @@ package struct PlaintextReader<Base: ObjectBodyReader>: ObjectBodyReader {
         let wanted = start + UInt64(maxByteCount)
         let end = wanted >= part.size ? part.size : min(part.size, max(wanted / size, first + 1) * size)
         let storedStart = part.storedStart + (first == 0 ? nonceSize : CipherLayout.storedSize(of: first * size))
-        var stored = StoredBytes(base: base, unread: storedStart..<part.storedStart + CipherLayout.storedSize(of: end))
-        let stream = try await encrypted.stream(of: part, in: base)
+        let storedGoal = goal.flatMap(encrypted.storedEnd)
+        var stored = StoredBytes(
+            base: base, goal: storedGoal, unread: storedStart..<part.storedStart + CipherLayout.storedSize(of: end))
+        let stream = try await encrypted.stream(of: part, in: base, until: first == 0 ? storedGoal : nil)
         var plaintext = ByteBufferAllocator().buffer(capacity: Int(end - first * size))
         for number in first..<CipherLayout.blockCount(of: end) {
             let block = try await stored.next(ObjectCipher.sealedBlockByteCount)
@@ -47,6 +53,8 @@ package struct PlaintextReader<Base: ObjectBodyReader>: ObjectBodyReader {
 /// Reads a range in large pieces, and hands it out in small ones. Only those that span two reads are copied.
 private struct StoredBytes<Base: ObjectBodyReader> {
     let base: Base
+    /// Where the reads that follow this range will end.
+    let goal: UInt64?
     var unread: Range<UInt64>
     var piece = ByteBuffer()
 
@@ -54,7 +62,7 @@ private struct StoredBytes<Base: ObjectBodyReader> {
     mutating func next(_ count: Int) async throws(EngineError) -> ByteBuffer {
         var bytes = piece.take(count)
         while bytes.readableBytes < count, !unread.isEmpty {
-            piece = try await base.read(at: unread.lowerBound, maxByteCount: unread.count)
+            piece = try await base.read(at: unread.lowerBound, maxByteCount: unread.count, until: goal)
             guard piece.readableBytes > 0 else { throw ObjectCipher.notAuthentic }
             unread = unread.dropFirst(piece.readableBytes)
             let rest = piece.take(count - bytes.readableBytes)
@@ -90,13 +98,23 @@ private final class EncryptedParts: Sendable {
         }
     }
 
-    func stream(of part: Part, in base: some ObjectBodyReader) async throws(EngineError) -> ObjectCipher.Stream {
+    func stream(of part: Part, in base: some ObjectBodyReader, until goal: UInt64?) async throws(EngineError)
+        -> ObjectCipher.Stream
+    {
         if let stream = last.withLock({ $0 }), stream.part == part.number { return stream }
-        var stored = StoredBytes(base: base, unread: part.storedStart..<part.storedStart + UInt64(CipherLayout.nonceByteCount))
+        var stored = StoredBytes(
+            base: base, goal: goal, unread: part.storedStart..<part.storedStart + UInt64(CipherLayout.nonceByteCount))
         let nonce = try await stored.next(CipherLayout.nonceByteCount)
         let stream = ObjectCipher.Stream(part: part.number, nonce: Array(nonce.readableBytesView))
         last.withLock { $0 = stream }
         return stream
+    }
+
+    /// Where the stored blocks end that hold the plaintext up to `end`.
+    func storedEnd(of end: UInt64) -> UInt64? {
+        guard let part = parts.last(where: { $0.start < end }) else { return nil }
+        let size = CipherLayout.blockCount(of: min(part.size, end - part.start)) * UInt64(CipherLayout.blockByteCount)
+        return part.storedStart + CipherLayout.storedSize(of: min(part.size, size))
     }
 
     /// Nil at the end.

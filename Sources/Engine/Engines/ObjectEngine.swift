@@ -101,7 +101,9 @@ package protocol ObjectEngine: Sendable {
     // MARK: Bodies above the inline size
 
     /// Starts writing a body; the caller either finishes it and names the result in a write, or aborts it.
-    func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter
+    func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter
+    /// The name of the outside store that this node's configuration gives the class to.
+    func outsideStore(ofClass storageClass: String) -> String?
     /// Gives up a finished body that no write will name.
     func discardBody(_ body: StoredBody) async
 }
@@ -123,6 +125,18 @@ extension ObjectEngine {
     }
 }
 
+/// What decides where a large body goes: to the outside store of its class, or else to its bucket's place.
+package struct NewBody: Sendable {
+    let bucket: String
+    let storageClass: String?
+    /// Before encryption; nil if it is not known yet.
+    let byteCount: UInt64?
+
+    package init(bucket: String, storageClass: String? = nil, byteCount: UInt64? = nil) {
+        (self.bucket, self.storageClass, self.byteCount) = (bucket, storageClass, byteCount)
+    }
+}
+
 /// Writes one body to durable storage. Used by one task at a time.
 package protocol ObjectBodyWriter: Sendable {
     /// Returns when there is room for more (back-pressure); the bytes are not yet durable.
@@ -140,4 +154,12 @@ package protocol ObjectBodyReader: Sendable {
     /// Up to `maxByteCount` bytes from `offset`, at least one unless `offset` is at the end (then an empty buffer).
     /// - Throws: `.corruption` when a block's checksum is wrong; never wrong bytes.
     func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer
+    /// The same, for a caller that will go on reading up to `end`. An outside store then streams exactly that range.
+    func read(at offset: UInt64, maxByteCount: Int, until end: UInt64?) async throws(EngineError) -> ByteBuffer
+}
+
+extension ObjectBodyReader {
+    package func read(at offset: UInt64, maxByteCount: Int, until end: UInt64?) async throws(EngineError) -> ByteBuffer {
+        try await read(at: offset, maxByteCount: maxByteCount)
+    }
 }

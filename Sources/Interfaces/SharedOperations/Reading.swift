@@ -71,7 +71,7 @@ extension ObjectBodyReader {
     {
         let count = min(UInt64(maxByteCount), range.upperBound - offset)
         if count == 0 { return ByteBuffer() }
-        let piece = try await read(at: offset, maxByteCount: Int(count))
+        let piece = try await read(at: offset, maxByteCount: Int(count), until: range.upperBound)
         guard (1...Int(count)).contains(piece.readableBytes) else {
             throw EngineError(.corruption, "a body is shorter than its record says")
         }

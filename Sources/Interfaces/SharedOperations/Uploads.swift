@@ -12,13 +12,14 @@ extension ObjectOperations {
     ) async throws(S3Error) -> (result: PutObjectResult, put: PutObject) {
         var cipher: ObjectCipher?
         let (content, admitted) = try await receiveContent(body, of: request) { () throws(S3Error) in
-            try await checkRoom(for: body.declaredByteCount, request)
+            try await checkRoom(for: body.declaredByteCount ?? 0, request)
             // The bucket's rules may have left the cache meanwhile, and a stream cannot be repeated.
             if request.right?.documents != nil, access.settings(for: request) == nil {
                 _ = try await access.rules(for: request)
             }
-            cipher = try await newCipher(try describe(request).protection?.encryption)
-            return cipher
+            let description = try describe(request)
+            cipher = try await newCipher(description.protection?.encryption)
+            return (cipher, description.attributes.storageClass)
         }
         return try await naming(content, admitted) { request throws(S3Error) in
             let description: PutDescription
@@ -56,8 +57,8 @@ extension ObjectOperations {
         let (content, admitted) = try await receiveContent(
             body, of: request, computing: body.promised == nil ? info.checksumAlgorithm : nil, part: number
         ) { () throws(S3Error) in
-            try await checkRoom(for: body.declaredByteCount, part: number, request)
-            return cipher
+            try await checkRoom(for: body.declaredByteCount ?? 0, part: number, request)
+            return (cipher, info.storageClass)
         }
         let md5 = EntityTag(md5: content.digests.md5)
         let (stored, etag) = (content.body.sealingInline(with: cipher, part: number), cipher?.etag(for: md5) ?? md5)

@@ -169,7 +169,7 @@ struct ReplicatedMetadataEngineTests {
     }
 
     private func store(_ bytes: ByteBuffer, _ engine: ReplicatedEngine) async throws -> StoredBody {
-        let writer = try await engine.makeBodyWriter()
+        let writer = try await engine.bodies.makeWriter()
         try await writer.write(bytes)
         return try await writer.finish()
     }

@@ -55,6 +55,10 @@ extension TestEngine {
     func listMultipartUploads(_ request: ListMultipartUploads) async throws(EngineError) -> ListMultipartUploadsPage {
         try await real.listMultipartUploads(request)
     }
-    func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter { try await real.makeBodyWriter() }
+    func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
+        try await real.makeBodyWriter(for: body)
+    }
+
+    func outsideStore(ofClass storageClass: String) -> String? { real.outsideStore(ofClass: storageClass) }
     func discardBody(_ body: StoredBody) async { await real.discardBody(body) }
 }

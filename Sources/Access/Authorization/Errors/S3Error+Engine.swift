@@ -130,6 +130,13 @@ extension S3Error {
                 "ServiceUnavailable", .serviceUnavailable, "Service is unable to handle request. Please try again.",
                 headers: [Detail("Retry-After", "1")])
             isUnavailable = true
+        case .outsideStore:
+            // What follows the colon may name internal addresses, and goes only to the log.
+            let condition = error.detail.prefix { $0 != ":" }
+            self.init(
+                "ServiceUnavailable", .serviceUnavailable,
+                "\(condition.prefix(1).uppercased())\(condition.dropFirst()). Please try again.",
+                headers: [Detail("Retry-After", "1")])
         case .staleRead:
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,

@@ -28,7 +28,7 @@ extension S3Error {
             .checksumMismatch, .invalidArgument, .keyTooLong, .invalidKey, .limitExceeded, .corruption,
             .ioError, .noSpace, .unavailable, .unknownOutcome, .staleRead, .timeout, .unknownTimeout,
             .notImplemented, .idempotencyMismatch, .rolledBack, .changesExpired, .historyChanged, .pastUnknown, .objectLocked,
-            .lockNotEnabled, .invalidBucketState, .quotaExceeded, .noSuchLease, .repeatedRequest:
+            .lockNotEnabled, .invalidBucketState, .quotaExceeded, .noSuchLease, .repeatedRequest, .outsideStore:
             break
         }
     }

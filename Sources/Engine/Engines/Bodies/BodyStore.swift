@@ -24,6 +24,15 @@ package protocol BodyStore: AnyObject, Sendable {
     func takeHolders(of id: BodyID) -> [UInt64]
     /// Looks for the holders again after the log has refused them. Returns nil while they are still too few.
     func findHolders(of body: StoredBody) async -> [UInt64]?
+
+    /// An id that no body has had.
+    func makeBodyID() -> BodyID
+    /// Writes the files of a body that is moving back from an outside store.
+    func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter
+    /// For each body, the nodes that have applied `index` and keep its file; nil where they are no quorum. A single node reports none.
+    func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?]
+    /// Deletes the files of a move back that was overtaken, unless the state needs them.
+    func abandonReturn(of ids: [BodyID])
 }
 
 package enum BodyReadPurpose: Sendable {
@@ -37,6 +46,15 @@ package enum BodyReadPurpose: Sendable {
 package protocol StoredBodyReader: Sendable {
     /// Returns between one and `maxByteCount` verified bytes from `offset`, which must be below the body's length.
     func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer
+    /// - Parameter plan: begins with this read.
+    func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int, plan: ReadPlan?) async throws(BodyStoreError)
+        -> ByteBuffer
+}
+
+extension StoredBodyReader {
+    package func read(
+        _ body: StoredBody, at offset: UInt64, maxByteCount: Int, plan: ReadPlan?
+    ) async throws(BodyStoreError) -> ByteBuffer { try await read(body, at: offset, maxByteCount: maxByteCount) }
 }
 
 package struct BodyStoreError: Error {

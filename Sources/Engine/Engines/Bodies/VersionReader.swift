@@ -23,6 +23,10 @@ package struct VersionReader: ObjectBodyReader {
     }
 
     package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
+        try await read(at: offset, maxByteCount: maxByteCount, until: nil)
+    }
+
+    package func read(at offset: UInt64, maxByteCount: Int, until end: UInt64?) async throws(EngineError) -> ByteBuffer {
         guard offset < content.byteCount, maxByteCount > 0 else { return ByteBuffer() }
         let segment = content.segment(at: offset)
         let start = offset - segment.start
@@ -36,8 +40,9 @@ package struct VersionReader: ObjectBodyReader {
             return bytes
         case .stored(let body):
             guard let pinned else { preconditionFailure("a stored body is read that was not pinned") }
+            let plan = end.map { ReadPlan(content: content, range: offset..<min(max($0, offset + 1), content.byteCount)) }
             do throws(BodyStoreError) {
-                return try await pinned.reader.read(body, at: start, maxByteCount: count)
+                return try await pinned.reader.read(body, at: start, maxByteCount: count, plan: plan)
             } catch { throw error.reported }
         }
     }

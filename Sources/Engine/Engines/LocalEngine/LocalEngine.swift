@@ -16,7 +16,7 @@ import Synchronization
 /// written. Before the disk is full, writes get `.noSpace`, which passes as soon as there is space again.
 package final class LocalEngine: CoordinatedEngine {
     package let store: RocksDBStore
-    package var bodies: any BodyStore { files }
+    package let outside: OutsideBodyStore
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
@@ -42,7 +42,7 @@ package final class LocalEngine: CoordinatedEngine {
             let space = SpaceReserve(reservedByteCount: configuration.reservedByteCount) {
                 try? fileSystem.availableByteCount(at: path)
             }
-            files = try FileBodyStore(configuration, snapshot: view.snapshot, space: space, readThreads: readThreads)
+            files = try FileBodyStore(configuration, store: store, space: space, readThreads: readThreads)
             publication = EnginePublication(view)
             deadlines = DeadlineClock(publication, clock: configuration.clock())
             writer = GroupWriter(
@@ -60,6 +60,10 @@ package final class LocalEngine: CoordinatedEngine {
         clock = configuration.clock
         afterClosing = configuration.afterClosing
         self.fileSystem = fileSystem
+        outside = OutsideBodyStore(
+            configuration.outside, local: files, publication: publication, reservedByteCount: configuration.reservedByteCount,
+            fileSystem: fileSystem, logger: logger)
+        outside.start(in: self)
     }
 
     private static func openStore(_ configuration: LocalEngineConfiguration) throws(EngineError) -> RocksDBStore {
@@ -135,6 +139,7 @@ package final class LocalEngine: CoordinatedEngine {
     }
 
     private func shutDown() async {
+        await outside.close()
         await writer.close()
         publication.close()
         await files.close()

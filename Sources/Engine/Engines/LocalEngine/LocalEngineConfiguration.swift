@@ -33,6 +33,7 @@ package struct LocalEngineConfiguration: Sendable {
     }
     /// Called once, when the stores are closed. It may block.
     package var afterClosing: @Sendable () -> Void = {}
+    package var outside = OutsideSettings()
     package var logger: Logger
 
     package typealias Commit = @Sendable (RocksDBStore, RocksDBStore.Transaction) throws(KeyValueStoreError) -> Void

@@ -89,7 +89,8 @@ extension BucketRewind {
             try await forEachPiece(of: range, reader) { piece throws(EngineError) in bytes.writeImmutableBuffer(piece) }
             return .inline(bytes)
         }
-        let writer = try await engine.makeBodyWriter()
+        let writer = try await engine.makeBodyWriter(
+            for: NewBody(bucket: bucket.name, storageClass: info.attributes.storageClass, byteCount: size))
         do throws(EngineError) {
             try await forEachPiece(of: range, reader) { piece throws(EngineError) in try await writer.write(piece) }
             return .stored(try await writer.finish())
@@ -105,7 +106,7 @@ extension BucketRewind {
         var offset = range.lowerBound
         while offset < range.upperBound {
             let count = Int(min(UInt64(Self.pieceByteCountMax), range.upperBound - offset))
-            let piece = try await reader.read(at: offset, maxByteCount: count)
+            let piece = try await reader.read(at: offset, maxByteCount: count, until: range.upperBound)
             guard piece.readableBytes > 0 else { throw EngineError(.corruption, "a body is shorter than its record says") }
             try await take(piece)
             offset += UInt64(piece.readableBytes)

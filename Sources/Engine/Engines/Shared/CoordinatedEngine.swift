@@ -8,7 +8,7 @@ package import NIOPosix
 /// Reads take the newest view and run where their caller is, as long as the store can answer from memory.
 package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionReader {
     var publication: EnginePublication { get }
-    var bodies: any BodyStore { get }
+    var outside: OutsideBodyStore { get }
     /// Where reads run that may need the disk.
     var readThreads: NIOThreadPool { get }
     /// The one way to ask what time it is for anything that is stored, expires or is deleted. Never suspends nor blocks.
@@ -31,7 +31,13 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
 }
 
 extension CoordinatedEngine {
-    package func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter { try await bodies.makeWriter() }
+    package var bodies: any BodyStore { outside }
+
+    package func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
+        try await outside.makeWriter(for: body)
+    }
+
+    package func outsideStore(ofClass storageClass: String) -> String? { outside.storeName(ofClass: storageClass) }
 
     package func mustWait(toRead options: ReadOptions) throws(EngineError) -> Bool { try viewAtHand(options) == nil }
 

@@ -23,6 +23,7 @@ package struct ReplicatedEngineConfiguration: Sendable {
     package var requestTimeoutMilliseconds: UInt64 = 10_000
     package var bodyExchange = BodyExchangeSettings()
     package var bodyKeeper = BodyKeeperSettings()
+    package var outside = OutsideSettings()
     /// Writes other than deletions are refused while the file system of the store has less than this free, in bytes.
     package var reservedByteCount: UInt64 = 256 << 20
     /// Milliseconds UTC.
@@ -46,7 +47,7 @@ package struct ReplicatedEngineConfiguration: Sendable {
 package final class ReplicatedEngine: CoordinatedEngine {
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
-    package let bodies: any BodyStore
+    package let outside: OutsideBodyStore
     package let readThreads: NIOThreadPool
     package let node: RaftNode
 
@@ -97,7 +98,11 @@ package final class ReplicatedEngine: CoordinatedEngine {
         restorer = SnapshotRestorer(node, bodies: bodies, keyValuePath: path, fileSystem: fileSystem, logger: logger)
         publication = node.publication
         deadlines = DeadlineClock(node.publication, clock: configuration.clock())
-        (self.node, self.bodies, self.readThreads, self.stamp, self.timeout) = (node, bodies, readThreads, stamp, timeout)
+        outside = OutsideBodyStore(
+            configuration.outside, local: bodies, publication: node.publication,
+            reservedByteCount: configuration.reservedByteCount,
+            fileSystem: fileSystem, logger: logger)
+        (self.node, self.readThreads, self.stamp, self.timeout) = (node, readThreads, stamp, timeout)
         (keyValuePath, self.fileSystem) = (path, fileSystem)
         supportedVersion = configuration.node.replica.version
         writeLevel = configuration.writeLevel
@@ -107,6 +112,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         node.applier.takeFiles { await replacements.write($0, to: $1) }
         restorer.attach(to: self)
         readThreads.start()
+        outside.start(in: self)
     }
 
     /// Begins to talk to the peers. - Returns: the address where they reach this node.
@@ -133,6 +139,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         space.stop()
         clocks.stop()
         restorer.cancel()
+        await outside.close()
         await keeper.close()
         await node.close()
         await restorer.close()
@@ -175,10 +182,12 @@ package final class ReplicatedEngine: CoordinatedEngine {
         }
     }
 
-    /// The nodes that hold every stored body of a transaction.
+    /// The nodes that hold every local body of a transaction.
     private func holdersOfAll(_ payload: MetadataOperation.Payload) -> [UInt64] {
         guard case .transaction(let changes) = payload else { return [] }
-        let holders = changes.compactMap { $0.storedBody }.map { Set(bodies.takeHolders(of: $0.id)) }
+        let holders = changes.compactMap { $0.storedBody }.filter { !$0.id.isBornOutside }.map {
+            Set(bodies.takeHolders(of: $0.id))
+        }
         return (holders.dropFirst().reduce(holders.first ?? []) { $0.intersection($1) }).sorted()
     }
 

@@ -86,11 +86,12 @@ struct Upload: Sendable {
     private static let stepByteCount = 1 << 20
 
     private let engine: any EngineCore.Engine
+    private let bucket: String
     private var hash = Insecure.MD5()
     private var small = ByteBuffer()
     private var writer: (any ObjectBodyWriter)?
 
-    init(to engine: any EngineCore.Engine) { self.engine = engine }
+    init(to engine: any EngineCore.Engine, bucket: String) { (self.engine, self.bucket) = (engine, bucket) }
 
     /// Not on the caller's actor: to hash a megabyte takes milliseconds.
     @concurrent
@@ -111,7 +112,7 @@ struct Upload: Sendable {
         }
         try await answering { () async throws(EngineError) in
             if writer == nil {
-                let writer = try await engine.makeBodyWriter()
+                let writer = try await engine.makeBodyWriter(for: NewBody(bucket: bucket))
                 self.writer = writer
                 if small.readableBytes > 0 { try await writer.write(small) }
                 small.clear()

@@ -3,6 +3,7 @@ import Engines
 import Logging
 import MetadataState
 import NIOCore
+import S3Requests
 import SharedOperations
 
 /// Adds one version to a key, together with the note that says so.
@@ -78,7 +79,7 @@ struct EngineTarget<Engine: ObjectEngine>: CopyTarget {
             while let piece = try await bytes.next() { all.writeImmutableBuffer(piece) }
             return VersionBody.inline(all).sealingInline(with: cipher, part: part)
         }
-        let plain = try await engine.makeBodyWriter()
+        let plain = try await engine.makeBodyWriter(for: NewBody(bucket: bucket.reference.name, byteCount: bytes.byteCount))
         let writer: any ObjectBodyWriter = cipher.map { EncryptingWriter(plain, $0, part: part) } ?? plain
         do {
             while let piece = try await bytes.next() { try await writer.write(piece) }

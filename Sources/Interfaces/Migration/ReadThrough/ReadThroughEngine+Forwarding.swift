@@ -89,7 +89,11 @@ extension ReadThroughEngine {
         try await base.listMultipartUploads(request)
     }
 
-    package func makeBodyWriter() async throws(EngineError) -> any ObjectBodyWriter { try await base.makeBodyWriter() }
+    package func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
+        try await base.makeBodyWriter(for: body)
+    }
+
+    package func outsideStore(ofClass storageClass: String) -> String? { base.outsideStore(ofClass: storageClass) }
 
     package func discardBody(_ body: StoredBody) async { await base.discardBody(body) }
 }

@@ -3,6 +3,7 @@ package import Engines
 package import Logging
 package import MetadataState
 package import NIOCore
+package import S3Requests
 import Synchronization
 
 /// An engine that shows what another S3 server still has of some buckets as its own.
@@ -24,6 +25,10 @@ package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
 
         package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
             try await reader.read(at: offset, maxByteCount: maxByteCount)
+        }
+
+        package func read(at offset: UInt64, maxByteCount: Int, until end: UInt64?) async throws(EngineError) -> ByteBuffer {
+            try await reader.read(at: offset, maxByteCount: maxByteCount, until: end)
         }
     }
 

@@ -47,7 +47,7 @@ extension S3Operations {
             let update = UpdateObjectMetadata(
                 bucket: bucket, key: key, expectedETag: info.etag, attributes: attributes,
                 keepsTags: options.keepsTags, conditions: conditions)
-            if info.owner == request.facts.objectOwner, Self.updatesInPlace(info, options),
+            if info.owner == request.facts.objectOwner, Self.updatesInPlace(info, options), !changesStore(info, options),
                 let result = try await updateInPlace(update, request)
             {
                 var response = Self.answer(result, source: info)
@@ -57,8 +57,8 @@ extension S3Operations {
                 return response
             }
         }
-        // Encrypting an object in place must not bring its old bytes back over a newer write.
-        let isGuarded = isItself && conditions.isEmpty && (protection != nil || info.isEncrypted)
+        // Encrypting or moving an object in place must not bring its old bytes back over a newer write.
+        let isGuarded = isItself && conditions.isEmpty && (protection != nil || info.isEncrypted || changesStore(info, options))
         var facts = request.facts
         if isGuarded { facts.ifMatch = [info.etag.quoted] }
         let description = try PutDescription(facts, protection: protection) { attributes }
@@ -91,6 +91,11 @@ extension S3Operations {
         .invalidRequest(
             "This copy request is illegal because it is trying to copy an object to itself without changing the object's "
                 + "metadata, storage class, website redirect location or encryption attributes.")
+    }
+
+    private func changesStore(_ info: ObjectInfo, _ options: CopyOptions) -> Bool {
+        let stores = [info.attributes.storageClass, options.storageClass].map { $0.flatMap(engine.outsideStore(ofClass:)) }
+        return info.size > VersionBody.inlineByteCountMax && stores[0] != stores[1]
     }
 
     /// No byte need move: the copy would replace this very version, and no digest changes.
@@ -127,7 +132,8 @@ extension S3Operations {
         let carried = options.carriedChecksum(of: info)
         let wanted = ContentHasher(
             md5: !info.hasPlainETag, checksum: carried == nil ? options.computedAlgorithm(of: info) ?? .crc64nvme : nil)
-        let (body, hasher) = try await copyBytes(0..<info.size, from: reader, wanted, request, cipher: cipher)
+        let (body, hasher) = try await copyBytes(
+            0..<info.size, from: reader, wanted, request, cipher: cipher, storageClass: options.storageClass)
         return (body, hasher.etag ?? info.etag, carried ?? hasher.objectChecksum)
     }
 

@@ -7,7 +7,7 @@ struct CopyOptions: Sendable {
     /// `nil`: those of the source.
     private var replacement: StoredAttributes?
     /// Neither is copied: without its header the copy is `STANDARD` and redirects nowhere, as on AWS.
-    private var storageClass: String?
+    private(set) var storageClass: String?
     private var redirectLocation: String?
     private var namesStorageClass: Bool
     /// `nil`: those of the source.

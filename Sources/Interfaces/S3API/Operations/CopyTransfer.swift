@@ -72,7 +72,7 @@ extension S3Operations {
     /// - Returns: the body, and the hasher after all of it.
     func copyBytes(
         _ range: Range<UInt64>, from reader: Plaintext, _ hasher: ContentHasher, _ request: S3Request,
-        cipher: ObjectCipher?, part: UInt16? = nil
+        cipher: ObjectCipher?, storageClass: String?, part: UInt16? = nil
     ) async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) {
         if range.upperBound - range.lowerBound <= UInt64(VersionBody.inlineByteCountMax) {
             let bytes = try await wholeContent(range, reader, request)
@@ -81,7 +81,8 @@ extension S3Operations {
         // A request that must fail moves no gigabytes first.
         try await objects.checkRoom(for: range.upperBound - range.lowerBound, part: part, request.facts)
         var hasher = hasher
-        let stored = try await objects.storing(request.facts, cipher: cipher, part: part ?? 0) { writer throws(S3Error) in
+        let body = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: UInt64(range.count))
+        let stored = try await objects.storing(body, request.facts, cipher: cipher, part: part ?? 0) { writer throws(S3Error) in
             hasher = try await transfer(range, from: reader, to: writer, hasher, request)
         }
         return (.stored(stored), hasher)

@@ -9,7 +9,7 @@ import TextFormats
 extension StoredAttributes {
     static let userMetadataPrefix = SignedHeaders.userMetadataPrefix
 
-    /// Classes that S3 has. None changes how the object is kept: the class is echoed.
+    /// Classes that S3 has. One that belongs to no outside store is only echoed.
     private static let storageClasses: Set<String> = [
         "STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER", "DEEP_ARCHIVE",
         "OUTPOSTS", "GLACIER_IR", "SNOW", "EXPRESS_ONEZONE",

@@ -30,7 +30,8 @@ extension S3Operations {
         }
         let isDefault = objects.getsDefaultChecksum(started)
         let digests = PartDigests(of: info, range, algorithm: isDefault ? .crc64nvme : started.checksumAlgorithm)
-        let (body, hasher) = try await copyBytes(range, from: reader, digests.hasher, request, cipher: cipher, part: number)
+        let (body, hasher) = try await copyBytes(
+            range, from: reader, digests.hasher, request, cipher: cipher, storageClass: started.storageClass, part: number)
         let md5 = hasher.etag ?? info.etag
         let checksum = digests.carriedChecksum ?? hasher.objectChecksum
         let part = PutPart(

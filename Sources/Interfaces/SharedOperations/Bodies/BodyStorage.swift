@@ -18,11 +18,11 @@ package struct BodyToStore: Sendable {
     let promised: ChecksumAlgorithm?
     let eventLoop: any EventLoop
 
-    /// 0 if the client does not say.
-    var declaredByteCount: UInt64 {
+    /// Nil if the client does not say.
+    var declaredByteCount: UInt64? {
         switch bytes {
         case .collected(let bytes, _): UInt64(bytes.readableBytes)
-        case .streamed(let stream): stream.declaredByteCount ?? 0
+        case .streamed(let stream): stream.declaredByteCount
         }
     }
 
@@ -40,11 +40,11 @@ extension ObjectOperations {
     /// - Parameters:
     ///   - algorithm: a checksum to compute besides what the client asked for.
     ///   - beforeStoring: asked once before a large body is read, so that a request that must fail does not send gigabytes first.
-    ///     It returns the cipher for that body. An inline body stays plaintext until the write is made.
+    ///     It returns the cipher and the class of that body. An inline body stays plaintext until the write is made.
     /// - Returns: the content, and the request with the right that its caller has now.
     func receiveContent(
         _ body: BodyToStore, of request: ClientRequest, computing algorithm: ChecksumAlgorithm? = nil,
-        part: UInt16 = 0, beforeStoring: () async throws(S3Error) -> ObjectCipher?
+        part: UInt16 = 0, beforeStoring: () async throws(S3Error) -> (cipher: ObjectCipher?, storageClass: String?)
     ) async throws(S3Error) -> (content: ReceivedContent, request: ClientRequest) {
         // The engine would refuse it too, but only after all of the body has come.
         if body.promised?.needsMoreChecksums == true, !engine.canStore(.moreChecksums) {
@@ -58,8 +58,9 @@ extension ObjectOperations {
             if bytes.readableBytes <= VersionBody.inlineByteCountMax {
                 return (ReceivedContent(body: .inline(bytes), digests: digests), request)
             }
-            let cipher = try await beforeStoring()
-            let stored = try await storing(request, cipher: cipher, part: part) { writer throws(S3Error) in
+            let (cipher, storageClass) = try await beforeStoring()
+            let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
+            let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
             }
             return (ReceivedContent(body: .stored(stored), digests: digests), request)
@@ -81,10 +82,11 @@ extension ObjectOperations {
                     return (ReceivedContent(body: .inline(pending), digests: digests), try await afterBody(of: request))
                 }
             }
-            let cipher = try await beforeStoring()
+            let (cipher, storageClass) = try await beforeStoring()
+            let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
             let first = pending
             var admitted = request
-            let stored = try await storing(request, cipher: cipher, part: part) { writer throws(S3Error) in
+            let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 var piece: ByteBuffer? = first
                 while let bytes = piece {
                     hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
@@ -117,10 +119,10 @@ extension ObjectOperations {
 
     /// Writes one body; removes it again unless all of it was written and made durable.
     package func storing(
-        _ request: ClientRequest, cipher: ObjectCipher?, part: UInt16,
+        _ body: NewBody, _ request: ClientRequest, cipher: ObjectCipher?, part: UInt16,
         _ write: (any ObjectBodyWriter) async throws(S3Error) -> Void
     ) async throws(S3Error) -> StoredBody {
-        let plain = try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter() }
+        let plain = try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter(for: body) }
         let writer = cipher.map { EncryptingWriter(plain, $0, part: part) } ?? plain
         do throws(S3Error) {
             try await write(writer)

@@ -1,0 +1,59 @@
+package import BodyIdentity
+package import MetadataState
+
+extension OutsideBodyStore {
+    /// Sets where a bucket's new bodies go, or the default for a nil bucket.
+    ///
+    /// - Parameters:
+    ///   - name: a store, `local`, or for a bucket `default`.
+    ///   - move: moves the bucket's existing bodies there too.
+    package func place(_ bucket: BucketReference?, in name: String, move: Bool) async throws(EngineError) {
+        let engine = try engine()
+        let choices = settings.stores.map(\.name) + (bucket == nil ? ["local"] : ["local", "default"])
+        guard choices.contains(name) else {
+            throw EngineError(.invalidArgument, "the place must be one of \(choices.joined(separator: ", "))")
+        }
+        guard bucket != nil || !move else { throw EngineError(.invalidArgument, "bodies are moved one bucket at a time") }
+        if let bucket { _ = try await engine.getBucket(bucket, read: .linearizable) }
+        guard try await engine.hasOutsideStores() else { throw .olderMembers }
+        let place: BodyPlace? = name == "default" ? nil : name == "local" ? .local : .store(name)
+        if let store = place?.store { _ = try await verifiedStore(store, afresh: true) }
+        let change = bucket.map { OutsideChange.place(bucket: $0.name, place, move: move) } ?? .placeDefault(place ?? .local)
+        _ = try await engine.write(change)
+    }
+
+    func makeWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
+        guard let name = try await storeName(for: body) else { return try await local.makeWriter() }
+        let byteCountMax = body.byteCount.map { CipherLayout.storedSize(of: min($0, StoredBody.lengthMax)) }
+        return try await reserve(makeBodyID().bornOutside, in: name, forMove: false, byteCountMax: byteCountMax)
+    }
+
+    /// Writes a copy of a body that is queued to move to this store.
+    package func makeWriter(copying id: BodyID, to name: String) async throws(EngineError) -> OutsideWriter {
+        try await reserve(id, in: name, forMove: true, byteCountMax: try await location(of: id, .eventual)?.length)
+    }
+
+    private func storeName(for body: NewBody) async throws(EngineError) -> String? {
+        let engine = try engine()
+        // Older releases accept every class, so it has no effect until the last member is upgraded.
+        if let name = body.storageClass.flatMap(storeName(ofClass:)), try await engine.hasOutsideStores() { return name }
+        if try engine.publication.view().outside == nil { return nil }
+        let place = try await engine.read(.eventual) { reader throws(MetadataReadError) -> BodyPlace in
+            guard let bucket = try reader.bucket(named: body.bucket) else { return .local }
+            return try reader.metadata.place(of: bucket)
+        }
+        return place.store
+    }
+
+    private func reserve(
+        _ id: BodyID, in name: String, forMove: Bool, byteCountMax: UInt64?
+    ) async throws(EngineError) -> OutsideWriter {
+        let engine = try engine()
+        _ = try await verifiedStore(name)
+        guard let lineage = try engine.publication.view().outside?.lineage else { throw Self.replaced }
+        let (nonce, start) = (UInt64.random(in: 0...UInt64.max), ContinuousClock.now)
+        let birth = try await engine.prepareWrite(.reserve(id, store: name, lineage: lineage, nonce: nonce, forMove: forMove))
+        let copy = OutsideCopy(store: name, lineage: lineage, nonce: nonce, body: id, birth: birth)
+        return OutsideWriter(copy, reserved: start, byteCountMax: byteCountMax, in: try store(named: name), engine)
+    }
+}

@@ -1,0 +1,178 @@
+package import BodyIdentity
+package import FileAccess
+package import Logging
+package import MetadataState
+import Synchronization
+
+/// An engine's bodies, wherever they are: in its own files or in outside stores.
+package final class OutsideBodyStore: BodyStore {
+    package let settings: OutsideSettings
+    /// The engine's own files.
+    package let local: any BodyStore
+    private let publication: EnginePublication
+    private let stores: [WatchedStore]
+    private let cache: SegmentCache?
+    private let owner = Mutex<Owner>(Owner())
+    private let tasks = Mutex<[Task<Void, Never>]>([])
+
+    private struct Owner: Sendable { weak var engine: (any AnyObject & CoordinatedEngine)? }
+
+    package init(
+        _ settings: OutsideSettings, local: any BodyStore, publication: EnginePublication, reservedByteCount: UInt64,
+        fileSystem: any FileSystem, logger: Logger
+    ) {
+        (self.settings, self.local, self.publication) = (settings, local, publication)
+        stores = settings.stores.map {
+            WatchedStore($0, uploadByteCount: settings.memoryByteCount / settings.stores.count, logger: logger)
+        }
+        cache = (settings.stores.isEmpty ? nil : settings.cachePath).map {
+            SegmentCache(
+                path: $0, byteCountMax: settings.cacheByteCount, reservedByteCount: reservedByteCount, fileSystem, logger)
+        }
+    }
+
+    /// Opens the cache and starts the probes. `close` must follow.
+    package func start(in engine: any AnyObject & CoordinatedEngine) {
+        owner.withLock { $0.engine = engine }
+        cache?.start()
+        if let cache {
+            repeatedly {
+                await cache.trim()
+                return .milliseconds(250)
+            }
+        }
+        for store in stores { repeatedly { [self] in await probe(store.name) == nil ? .seconds(10) : .seconds(2) } }
+    }
+
+    /// - Parameter work: returns the pause before its next run.
+    private func repeatedly(_ work: @escaping @Sendable () async -> Duration) {
+        let task = Task { while !Task.isCancelled { try? await Task.sleep(for: await work()) } }
+        tasks.withLock { $0.append(task) }
+    }
+
+    package func close() async {
+        let running = tasks.withLock { exchange(&$0, with: []) }
+        for task in running { task.cancel() }
+        await cache?.close()
+        for task in running { await task.value }
+    }
+
+    func engine() throws(EngineError) -> any CoordinatedEngine {
+        guard let engine = owner.withLock({ $0.engine }) else { throw EngineError(.unavailable, "the engine is closed") }
+        return engine
+    }
+
+    // MARK: Stores
+
+    package func storeName(ofClass storageClass: String) -> String? {
+        settings.stores.first { $0.storageClass == storageClass }?.name
+    }
+
+    func store(named name: String) throws(EngineError) -> WatchedStore {
+        guard let store = stores.first(where: { $0.name == name }) else {
+            throw EngineError(store: name, "is not configured on this node", "add it to `stores` and restart the node")
+        }
+        return store
+    }
+
+    /// The store, registered if it was not yet, and known to be the bucket that the state means.
+    /// - Parameter afresh: reads the marker now, instead of relying on the last probe.
+    package func verifiedStore(_ name: String, afresh: Bool = false) async throws(EngineError) -> any OutsideStore {
+        let store = try store(named: name)
+        if try publication.view().outside?[store: name] == nil { try await register(store) }
+        try await verifyMarker(of: store, afresh: afresh)
+        return store
+    }
+
+    func verifyMarker(of store: WatchedStore, afresh: Bool) async throws(EngineError) {
+        guard let id = try publication.view().outside?[store: store.name]?.id else { throw Self.replaced }
+        try await store.verify(id, afresh: afresh)
+    }
+
+    static let replaced = EngineError(.unavailable, "the state has just been replaced")
+
+    /// The marker comes first, so that the state never has an id without one. If nodes race, the first entry decides.
+    private func register(_ store: WatchedStore) async throws(EngineError) {
+        let engine = try engine()
+        guard try await engine.hasOutsideStores() else { throw .olderMembers }
+        guard try await engine.view(.linearizable).outside?[store: store.name] == nil else { return }
+        try await OutsideMarker.put(store.proposedID, in: store, named: store.name)
+        try await engine.prepareWrite(.register(store: store.name, id: store.proposedID, lineage: .random()))
+    }
+
+    /// Reads the marker, and returns the store's problem if it has one. It registers nothing.
+    package func probe(_ name: String) async -> String? {
+        do throws(EngineError) {
+            let store = try store(named: name)
+            await store.probe(try publication.view().outside?[store: name]?.id)
+            return store.figures.problem
+        } catch { return error.detail }
+    }
+
+    /// The stores that this node's state needs and its configuration lacks.
+    package func missingStores() -> [String] {
+        let needed = (try? publication.view())?.outside?.neededStores ?? []
+        return needed.filter { name in !stores.contains { $0.name == name } }
+    }
+
+    package var figures: OutsideFigures {
+        var figures = OutsideFigures(stores: stores.map(\.figures), unconfiguredStores: missingStores())
+        figures.bufferedByteCount = stores.reduce(0) { $0 + $1.uploads.byteCount }
+        cache?.report(to: &figures)
+        return figures
+    }
+
+    // MARK: Reading
+
+    package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
+        let files = local.makeReader(for: purpose)
+        if stores.isEmpty, (try? publication.view())?.outside == nil { return files }
+        return PlacedReader(self, files: files, cache: purpose == .request ? cache : nil)
+    }
+
+    /// Reads exactly this copy, and never from the cache.
+    package func makeReader(of copy: OutsideCopy) -> any StoredBodyReader {
+        SingleCopyReader(reader: CopyReader(self, cache: nil), copy: copy)
+    }
+
+    /// Nil if the state has never had a store, or no longer knows the body.
+    package func location(of id: BodyID, _ options: ReadOptions) async throws(EngineError) -> BodyLocation? {
+        if try publication.view().outside == nil { return nil }
+        return try await engine().read(options) { reader throws(MetadataReadError) in try reader.metadata.location(of: id) }
+    }
+
+    // MARK: The rest of BodyStore
+
+    package func discard(_ ids: [BodyID]) async {
+        // A reservation that cannot be released now expires.
+        for id in ids where id.isBornOutside { _ = try? await engine().prepareWrite(.discard(id)) }
+        let files = ids.filter { !$0.isBornOutside }
+        if !files.isEmpty { await local.discard(files) }
+    }
+
+    package var lifetimes: BodyLifetimes { local.lifetimes }
+    package var heldCount: Int { local.heldCount }
+
+    package func makeBodyID() -> BodyID { local.makeBodyID() }
+    package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await local.makeWriter() }
+    package func takeHolders(of id: BodyID) -> [UInt64] { local.takeHolders(of: id) }
+    package func findHolders(of body: StoredBody) async -> [UInt64]? { await local.findHolders(of: body) }
+    package func abandonReturn(of ids: [BodyID]) { local.abandonReturn(of: ids) }
+
+    package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
+        try await local.makeWriter(returning: id)
+    }
+
+    package func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
+        await local.findKeepers(of: ids, asOf: index)
+    }
+}
+
+extension CoordinatedEngine {
+    /// Like `canStore(.outsideStores)`, but not false just because this node is behind or the cluster has only now started.
+    package func hasOutsideStores() async throws(EngineError) -> Bool {
+        if canStore(.outsideStores) { return true }
+        _ = try await awaitRead(.linearizable)
+        return try await hasCoordination() && canStore(.outsideStores)
+    }
+}

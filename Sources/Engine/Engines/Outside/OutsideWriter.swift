@@ -1,0 +1,163 @@
+package import BodyIdentity
+import FileAccess
+package import MetadataState
+package import NIOCore
+import ObjectDataStore
+import Synchronization
+
+/// Writes a reserved copy. It fills one segment in memory while the previous ones are being put.
+package actor OutsideWriter: ObjectBodyWriter {
+    private struct Segment {
+        var bytes: ByteBuffer
+        let permit: MemoryAllowance.Permit
+    }
+
+    /// Hands a segment to the task that puts it, which gives the memory back without waiting for the writer.
+    private final class Handover: Sendable {
+        let segment: Mutex<Segment?>
+
+        init(_ segment: Segment) { self.segment = Mutex(segment) }
+    }
+
+    /// Enough to keep the connection busy while the store makes a segment durable.
+    private static let putCountMax = 3
+    /// Less than the minute after which most clients give up, so that they learn the reason.
+    private static let memoryPatience = Duration.seconds(30)
+
+    package nonisolated let copy: OutsideCopy
+    private let store: WatchedStore
+    private let engine: any CoordinatedEngine
+    private let byteCountMax: UInt64?
+    /// When the last successful reservation or renewal was proposed.
+    private var renewed: ContinuousClock.Instant
+    private var filling: Segment?
+    private var puts: [Task<OutsideStoreError?, Never>] = []
+    private var length: UInt64 = 0
+    /// Set once the writer has failed, finished or been aborted.
+    private var refusal: EngineError?
+
+    /// - Parameter byteCountMax: lets a short body take less memory than a segment.
+    init(
+        _ copy: OutsideCopy, reserved: ContinuousClock.Instant, byteCountMax: UInt64?, in store: WatchedStore,
+        _ engine: any CoordinatedEngine
+    ) {
+        self.copy = copy
+        renewed = reserved
+        self.byteCountMax = byteCountMax
+        self.store = store
+        self.engine = engine
+    }
+
+    package func write(_ bytes: ByteBuffer) async throws(EngineError) {
+        if let refusal { throw refusal }
+        do throws(EngineError) {
+            var rest = bytes
+            while rest.readableBytes > 0 {
+                if filling == nil { filling = try await makeSegment() }
+                let room = Int(OutsideSegments.blockByteCount - length % OutsideSegments.blockByteCount)
+                let piece = rest.readSlice(length: min(room, rest.readableBytes)) ?? ByteBuffer()
+                filling?.bytes.writeImmutableBuffer(piece)
+                length += UInt64(piece.readableBytes)
+                if piece.readableBytes == room { endBlock() }
+                if length.isMultiple(of: OutsideSegments.contentByteCount) { try await startPut() }
+            }
+            if isRenewalDue { try await renew() }
+        } catch {
+            refusal = error
+            throw error
+        }
+    }
+
+    package func finish() async throws(EngineError) -> StoredBody {
+        if let refusal { throw refusal }
+        refusal = EngineError(.invalidArgument, "the writer has ended")
+        if !length.isMultiple(of: OutsideSegments.blockByteCount) { endBlock() }
+        if filling != nil { try await startPut() }
+        while !puts.isEmpty { try await awaitOldestPut() }
+        return StoredBody(id: copy.body, length: length)
+    }
+
+    /// Releases the reservation, unless the copy has been named. The collector deletes the segments.
+    package func abort() async {
+        refusal = EngineError(.invalidArgument, "the writer has ended")
+        filling = nil
+        for put in exchange(&puts, with: []) { put.cancel() }
+        // If this fails, the reservation expires.
+        _ = try? await engine.writeUntilCancelled(OutsideChange.release([copy]))
+    }
+
+    // MARK: Segments
+
+    private func makeSegment() async throws(EngineError) -> Segment {
+        let left = byteCountMax.flatMap { $0 > length ? $0 - length : nil } ?? OutsideSegments.contentByteCount
+        let byteCount = Int(OutsideSegments(length: left).storedByteCount(of: 0))
+        guard let permit = await store.uploads.take(byteCount, within: Self.memoryPatience) else {
+            throw EngineError(store: store.name, "has too many uploads in progress", "they fill storage.upload_buffer_bytes")
+        }
+        return Segment(bytes: store.makeBuffer(byteCount: byteCount), permit: permit)
+    }
+
+    /// Appends the checksum of the block that the last byte belongs to.
+    private func endBlock() {
+        guard var segment = filling.take() else { return }
+        let (id, block) = (copy.body, (length - 1) / OutsideSegments.blockByteCount)
+        let start = segment.bytes.readableBytes - Int(length - block * OutsideSegments.blockByteCount)
+        let checksum = unsafe segment.bytes.withUnsafeReadableBytes {
+            unsafe BodyFormat.blockChecksum($0.part(start...), id: id, block: block)
+        }
+        segment.bytes.writeInteger(checksum, endianness: .little)
+        filling = segment
+    }
+
+    private func startPut() async throws(EngineError) {
+        if puts.count == Self.putCountMax { try await awaitOldestPut() }
+        // A jump of the clock or a restore can end a reservation early. Segments that were put after that might never be collected.
+        let isReserved = try await engine.read(.eventual) { [copy] reader throws(MetadataReadError) in
+            try reader.metadata.copyRecord(copy)?.isReserved == true && reader.view.outside?.lineage == copy.lineage
+        }
+        if isRenewalDue || !isReserved { try await renew() }
+        guard let handover = filling.take().map(Handover.init) else { return }
+        let key = copy.key(segment: (length - 1) / OutsideSegments.contentByteCount)
+        puts.append(
+            Task.detached { [store] in
+                guard let segment = handover.segment.withLock({ $0.take() }) else { return nil }
+                defer { withExtendedLifetime(segment.permit) {} }
+                do throws(OutsideStoreError) { try await store.put(key, segment.bytes) } catch { return error }
+                store.recycle(segment.bytes)
+                return nil
+            })
+    }
+
+    private func awaitOldestPut() async throws(EngineError) {
+        let put = puts.removeFirst()
+        let failure = await withTaskCancellationHandler {
+            await put.value
+        } onCancel: {
+            put.cancel()
+        }
+        if let failure { throw EngineError(failure, store: store.name) }
+    }
+
+    // MARK: The reservation
+
+    private var isRenewalDue: Bool {
+        renewed.duration(to: .now) > .milliseconds(ReservationExpiry.lifetimeMilliseconds(engine.outside.settings.day) / 4)
+    }
+
+    private func renew() async throws(EngineError) {
+        let start = ContinuousClock.now
+        try await engine.prepareWrite(.renew(copy))
+        renewed = start
+    }
+}
+
+extension CoordinatedEngine {
+    /// A step before the client's own write. Even if the step's outcome is unknown, that write has certainly not been made.
+    @discardableResult
+    func prepareWrite(_ change: OutsideChange) async throws(EngineError) -> UInt64 {
+        do throws(EngineError) { return try await writeUntilCancelled(change) } catch {
+            guard error.isOutcomeUnknown else { throw error }
+            throw EngineError(error.code == .unknownTimeout ? .timeout : .unavailable, error.detail)
+        }
+    }
+}

@@ -1,0 +1,169 @@
+import Logging
+import MetadataState
+import Metrics
+import NIOCore
+import Synchronization
+
+/// A configured store, with its health, its figures and its share of the memory.
+final class WatchedStore: OutsideStore {
+    private struct State {
+        var figures: OutsideFigures.Store
+        /// The id whose marker the last look found.
+        var verifiedID: OutsideID?
+        var markerProblem: String?
+        /// Only a successful put ends it, because a full store still answers reads.
+        var writeProblem: String?
+        var otherProblem: String?
+    }
+
+    private enum Operation: String { case put, get, list, delete }
+
+    private final class Stream: OutsideStream {
+        let base: any OutsideStream
+        let store: WatchedStore
+
+        init(_ base: any OutsideStream, of store: WatchedStore) { (self.base, self.store) = (base, store) }
+
+        func next() async throws(OutsideStoreError) -> ByteBuffer? {
+            do throws(OutsideStoreError) {
+                let piece = try await base.next()
+                store.state.withLock { $0.figures.readByteCount += UInt64(piece?.readableBytes ?? 0) }
+                return piece
+            } catch {
+                store.note(error, of: .get)
+                throw error
+            }
+        }
+    }
+
+    let name: String
+    /// The id that the store gets if this process is the one to register it.
+    let proposedID = OutsideID.random()
+    let uploads: MemoryAllowance
+    /// For GETs that stay open while their clients take their time. Beyond it, each read is a GET of its own.
+    let downloads = MemoryAllowance(byteCountMax: 128 * BlockStream.bufferedByteCount)
+    private let client: any OutsideStore
+    private let logger: Logger
+    private let state: Mutex<State>
+    /// The allocator returns buffers as large as a segment to the kernel at once, so a new one costs 2,048 page faults.
+    private let spareBuffers = Mutex<[ByteBuffer]>([])
+
+    init(_ store: OutsideSettings.Store, uploadByteCount: Int, logger: Logger) {
+        (name, client, self.logger) = (store.name, store.client, logger)
+        uploads = MemoryAllowance(byteCountMax: uploadByteCount)
+        state = Mutex(State(figures: OutsideFigures.Store(name: store.name)))
+    }
+
+    var figures: OutsideFigures.Store { state.withLock { $0.figures } }
+    var location: String { client.location }
+
+    func makeBuffer(byteCount: Int) -> ByteBuffer {
+        guard byteCount >= OutsideSegments.contentByteCount, var spare = spareBuffers.withLock({ $0.popLast() }) else {
+            return ByteBufferAllocator().buffer(capacity: byteCount)
+        }
+        spare.clear()
+        return spare
+    }
+
+    /// Keeps at most two, which is enough while segments end about as often as they begin.
+    func recycle(_ buffer: ByteBuffer) {
+        guard buffer.capacity > OutsideSegments.contentByteCount else { return }
+        spareBuffers.withLock { if $0.count < 2 { $0.append(buffer) } }
+    }
+
+    // MARK: Health
+
+    /// A failing store is always asked, so that an upload is refused before its client sends the body.
+    func verify(_ id: OutsideID, afresh: Bool) async throws(EngineError) {
+        if !afresh, state.withLock({ $0.verifiedID == id && $0.figures.problem == nil }) { return }
+        let exists = try await OutsideMarker.exists(id, in: self, named: name)
+        let absence = exists ? nil : OutsideMarker.absence(id, in: self, named: name)
+        update { ($0.verifiedID, $0.markerProblem) = (exists ? id : nil, absence?.detail) }
+        if let absence { throw absence }
+    }
+
+    /// Brings the health up to date. `id` is nil for a store that is not registered, which only has to answer.
+    func probe(_ id: OutsideID?) async {
+        if let id {
+            do throws(EngineError) { try await verify(id, afresh: true) } catch { return }
+        } else {
+            guard (try? await OutsideMarker.exists(proposedID, in: self, named: name)) != nil else { return }
+        }
+        guard state.withLock({ $0.writeProblem != nil }) else { return }
+        try? await OutsideMarker.put(id ?? proposedID, in: self, named: name)
+    }
+
+    func noteCorruption(_ error: EngineError) {
+        let count = state.withLock { state in
+            state.figures.corruptionCount += 1
+            return state.figures.corruptionCount
+        }
+        // Clients that retry must not flood the log.
+        guard count <= 100 || count.isMultiple(of: 1000) else { return }
+        logger.error("A segment in an outside store is missing or damaged", metadata: ["error": "\(error.detail)"])
+    }
+
+    /// - Parameter error: nil for a success.
+    private func note(_ error: OutsideStoreError?, of operation: Operation) {
+        if error != nil, Task.isCancelled { return }
+        let problem = error.flatMap { $0.kind == .missing ? nil : EngineError($0, store: name).detail }
+        update { state in
+            if problem != nil { state.figures.failureCount += 1 }
+            if operation == .put { state.writeProblem = problem } else { state.otherProblem = problem }
+        }
+    }
+
+    private func update(_ change: (inout State) -> Void) {
+        let (old, new) = state.withLock { state in
+            change(&state)
+            let problem = state.otherProblem ?? state.markerProblem ?? state.writeProblem
+            return (exchange(&state.figures.problem, with: problem), problem)
+        }
+        if old == nil, let new {
+            logger.warning("An outside store is failing", metadata: ["store": "\(name)", "error": "\(new)"])
+        }
+        if old != nil, new == nil { logger.info("An outside store works again", metadata: ["store": "\(name)"]) }
+    }
+
+    // MARK: Requests
+
+    func put(_ key: String, _ bytes: ByteBuffer) async throws(OutsideStoreError) {
+        try await measure(.put) { () async throws(OutsideStoreError) in try await client.put(key, bytes) }
+        state.withLock { $0.figures.writtenByteCount += UInt64(bytes.readableBytes) }
+    }
+
+    func get(_ key: String, range: Range<UInt64>?) async throws(OutsideStoreError) -> any OutsideStream {
+        try await measure(.get) { () async throws(OutsideStoreError) -> Stream in
+            Stream(try await client.get(key, range: range), of: self)
+        }
+    }
+
+    func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage {
+        try await measure(.list) { () async throws(OutsideStoreError) in try await client.list(prefix: prefix, after: key) }
+    }
+
+    func delete(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> {
+        try await measure(.delete) { () async throws(OutsideStoreError) in try await client.delete(keys) }
+    }
+
+    private func measure<Value>(
+        _ operation: Operation, _ request: () async throws(OutsideStoreError) -> Value
+    ) async throws(OutsideStoreError) -> Value {
+        let start = NIODeadline.now()
+        defer { state.withLock { $0.figures.requestCount += 1 } }
+        let value: Value
+        do throws(OutsideStoreError) { value = try await request() } catch {
+            note(error, of: operation)
+            throw error
+        }
+        note(nil, of: operation)
+        let nanoseconds = (NIODeadline.now() - start).nanoseconds
+        let labels = [("store", name), ("operation", operation.rawValue)]
+        Timer(label: "rustfs_metadata_outside_request_duration_seconds", dimensions: labels).recordNanoseconds(nanoseconds)
+        if operation == .get {
+            let latest = Double(nanoseconds) / 1e6
+            state.withLock { $0.figures.latencyMilliseconds = 0.8 * ($0.figures.latencyMilliseconds ?? latest) + 0.2 * latest }
+        }
+        return value
+    }
+}

@@ -1,0 +1,66 @@
+import Engines
+import NIOCore
+import Synchronization
+
+final class MemoryOutsideStore: OutsideStore {
+    private struct State {
+        var objects: [String: ByteBuffer] = [:]
+        var failure: OutsideStoreError?
+        var gets: [(key: String, range: Range<UInt64>?)] = []
+    }
+
+    private actor Stream: OutsideStream {
+        var rest: ByteBuffer
+
+        init(_ bytes: ByteBuffer) { rest = bytes }
+
+        /// The second piece of a segment ends within the first checksum.
+        func next() async throws(OutsideStoreError) -> ByteBuffer? {
+            rest.readableBytes == 0 ? nil : rest.readSlice(length: min(rest.readableBytes, 65_537))
+        }
+    }
+
+    private let state = Mutex(State())
+
+    var objects: [String: ByteBuffer] {
+        get { state.withLock { $0.objects } }
+        set { state.withLock { $0.objects = newValue } }
+    }
+
+    /// Every request fails with it.
+    var failure: OutsideStoreError? {
+        get { state.withLock { $0.failure } }
+        set { state.withLock { $0.failure = newValue } }
+    }
+
+    /// Without those of the marker, which the probe reads at any time.
+    var gets: [(key: String, range: Range<UInt64>?)] {
+        get { state.withLock { $0.gets } }
+        set { state.withLock { $0.gets = newValue } }
+    }
+
+    func put(_ key: String, _ bytes: ByteBuffer) async throws(OutsideStoreError) {
+        if let failure { throw failure }
+        state.withLock { $0.objects[key] = bytes.slice() }
+    }
+
+    func get(_ key: String, range: Range<UInt64>?) async throws(OutsideStoreError) -> any OutsideStream {
+        if let failure { throw failure }
+        if !key.hasPrefix("stores/") { state.withLock { $0.gets.append((key, range)) } }
+        guard let bytes = objects[key]?.slice() else { throw OutsideStoreError(.missing, "NoSuchKey") }
+        let part = (range ?? 0..<UInt64.max).clamped(to: 0..<UInt64(bytes.readableBytes))
+        return Stream(bytes.getSlice(at: Int(part.lowerBound), length: part.count) ?? ByteBuffer())
+    }
+
+    func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage {
+        if let failure { throw failure }
+        let found = objects.filter { $0.key.hasPrefix(prefix) && $0.key > key ?? "" }.sorted { $0.key < $1.key }
+        return OutsidePage(found.prefix(1000).map { ($0.key, UInt64($0.value.readableBytes)) }, isLast: found.count <= 1000)
+    }
+
+    func delete(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> {
+        if let failure { throw failure }
+        state.withLock { state in for key in keys { state.objects[key] = nil } }
+        return Set(keys)
+    }
+}
