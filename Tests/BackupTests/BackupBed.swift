@@ -18,10 +18,12 @@ let noLogger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 /// A directory for one test: engines in it, backup files beside them.
 final class BackupBed: Sendable {
     let directory: String
+    private let outside: OutsideSettings
     static let bucket = BucketReference(name: "bucket", requiredOwner: nil)
     static let owner = Owner(canonicalID: "owner", displayName: "Owner")
 
-    init() throws {
+    init(outside: OutsideSettings = OutsideSettings()) throws {
+        self.outside = outside
         var template = Array("/tmp/backup-test-XXXXXX".utf8CString)
         directory = unsafe try #require(mkdtemp(&template).map { String(cString: $0) })
     }
@@ -50,6 +52,7 @@ final class BackupBed: Sendable {
         var configuration = LocalEngineConfiguration(
             keyValuePath: path("\(name)/kv"), objectDataPath: path("\(name)/mx"), logger: noLogger)
         configuration.reservedByteCount = 0
+        configuration.outside = outside
         configuration.fileSystem = fileSystem
         configuration.clock = { LocalEngineConfiguration.systemClock() + clockLeadMilliseconds }
         return try LocalEngine(configuration)
@@ -107,7 +110,7 @@ final class BackupBed: Sendable {
     func restore(
         _ file: String, to name: String, fileSystem: any FileSystem = POSIXFileSystem()
     ) async throws(BackupError) -> BackupFile {
-        try await BackupRestore(to: target(name), fileSystem: fileSystem, logger: noLogger).run(file)
+        try await BackupRestore(to: target(name), outside: outside, fileSystem: fileSystem, logger: noLogger).run(file)
     }
 
     /// A file with a bucket, two objects, and a body of 300 bytes.
@@ -119,6 +122,21 @@ final class BackupBed: Sendable {
         }
         return path
     }
+}
+
+/// A body store that is its own reader, which is all that a backup needs.
+protocol ReadOnlyBodyStore: BodyStore, StoredBodyReader {}
+
+extension ReadOnlyBodyStore {
+    func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
+    func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
+    func discard(_ ids: [BodyID]) async {}
+    func takeHolders(of id: BodyID) -> [UInt64] { [] }
+    func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
+    func makeBodyID() -> BodyID { BodyID(origin: 0, sequence: 0) }
+    func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
+    func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] { [] }
+    func abandonReturn(of ids: [BodyID]) {}
 }
 
 /// What the tests write, and look for in what was restored.
@@ -136,7 +154,7 @@ extension ObjectEngine {
     }
 
     func storeBody(_ byteCount: Int, seed: Int) async throws -> StoredBody {
-        let writer = try await makeBodyWriter()
+        let writer = try await makeBodyWriter(for: NewBody(bucket: BackupBed.bucket.name))
         try await writer.write(ByteBuffer(bytes: pattern(byteCount, seed: seed)))
         return try await writer.finish()
     }

@@ -42,18 +42,12 @@ struct CheckTests {
     }
 
     /// Is asked for the body when the store is in the file already, and changes a byte of that.
-    private final class BadDisk: BodyStore, StoredBodyReader {
+    private final class BadDisk: ReadOnlyBodyStore {
         let bed: BackupBed
         let lifetimes = BodyLifetimes { _ in }
         let heldCount = 0
 
         init(bed: BackupBed) { self.bed = bed }
-
-        func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
-        func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
-        func discard(_ ids: [BodyID]) async {}
-        func takeHolders(of id: BodyID) -> [UInt64] { [] }
-        func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
 
         func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
             do {

@@ -143,10 +143,10 @@ struct DamageTests {
         let path = try await bed.makeSmallFile()
         let bytes = try bed.bytes(of: path)
         var crafted = CraftedBackup(bytes)
-        crafted.replace(8, with: UInt32(3))
+        crafted.replace(8, with: UInt32(97))
         crafted.seal()
         try bed.write(crafted.bytes, to: path)
-        guard case .unknownVersion(_, 3)? = await failure({ () throws(BackupError) in try verify(path) }) else {
+        guard case .unknownVersion(_, 97)? = await failure({ () throws(BackupError) in try verify(path) }) else {
             Issue.record("the version was not noticed")
             return
         }

@@ -10,7 +10,7 @@ import Testing
 @Suite("Backups and restores work on a part of the bodies at a time", .timeLimit(.minutes(2)))
 struct GrowthTests {
     /// Releases bodies at the first read, and notes at each read which ones have been removed.
-    private final class DeletingStore: BodyStore, StoredBodyReader {
+    private final class DeletingStore: ReadOnlyBodyStore {
         private final class Removed: Sendable { let ids = Mutex<Set<BodyID>>([]) }
 
         let lifetimes: BodyLifetimes
@@ -25,12 +25,6 @@ struct GrowthTests {
         }
 
         var removedAtReads: [Set<BodyID>] { notes.withLock { $0 } }
-
-        func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
-        func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
-        func discard(_ ids: [BodyID]) async {}
-        func takeHolders(of id: BodyID) -> [UInt64] { [] }
-        func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
 
         func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
             if removedAtReads.isEmpty { lifetimes.release(released) }

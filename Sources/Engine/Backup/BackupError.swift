@@ -49,6 +49,10 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
 
     // Anywhere.
 
+    /// An outside store is not configured, is a different one, or does not answer.
+    case outsideStore(reason: String)
+    /// The collector's horizon has passed the state, and no claim has kept its bodies.
+    case collected(store: String)
     case spaceMissing(path: String, needed: UInt64, available: UInt64)
     case fileSystem(FileSystemError)
     case store(KeyValueStoreError)
@@ -58,9 +62,9 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     /// The file is at fault, and not the disk, the directory or the moment.
     package var isOfFile: Bool {
         switch self {
-        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies: true
+        case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies, .collected: true
         case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
-            .store, .stopped, .nowhereToUnpack:
+            .store, .stopped, .nowhereToUnpack, .outsideStore:
             false
         }
     }
@@ -78,7 +82,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
                 "\(path) was made at cluster version \(version), but this release supports up to \(BackupFormat.stateVersionMax). Use the release that made it, or a newer one."
         case .unknownSchema(let path, let version):
             return
-                "\(path) has metadata schema \(version), but this release supports \(KeySchema.schemaVersion). Use the release that made it."
+                "\(path) has metadata schema \(version), but this release supports \(KeySchema.schemaVersion) and \(KeySchema.outsideSchemaVersion). Use the release that made it."
         case .cutShort(let path, let byteCount, let expected):
             let whole = expected.map { " instead of \($0)" } ?? ""
             return
@@ -107,7 +111,10 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
             return
                 "a restore into \(directory) was interrupted (\(marker) exists), so its contents are incomplete. Empty the directory and restore again."
         case .inUse(let error): return "\(error). Stop it first, or choose another directory."
-        case .bodyStore(let reason): return "\(reason)."
+        case .bodyStore(let reason), .outsideStore(let reason): return "\(reason)."
+        case .collected(let store):
+            return
+                "the snapshot's bodies may have been deleted from the outside store \(store): the collector's horizon has passed this state, and no claim protects it. Use a newer state, or a snapshot whose claim `rustfs-admin store claims` still lists."
         case .spaceMissing(let path, let needed, let available):
             return "\(path) needs \(needed) bytes, but only \(available) are available. Free space, or choose another path."
         case .fileSystem(let error): return Self.advice(on: error)

@@ -12,12 +12,12 @@ import Synchronization
 /// Writes an engine's state to files, one at a time, beside whatever else the engine does.
 ///
 /// ```
-///   checkpoint (links) ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
+///   checkpoint (links) ─► claim ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
 /// ```
 ///
 /// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority.
 /// Bodies that belong in the file are kept until they are copied, whatever is deleted meanwhile.
-/// A failure leaves nothing; a crash may leave `<path>.….partial`, which can be removed.
+/// A failure leaves nothing; a crash may leave `<path>.….partial` and a claim, which can be removed.
 package final class BackupExporter: Sendable {
     /// Bytes that are written at once: what else the disk is asked for meanwhile waits for no more. A multiple of a body's block.
     private static let chunkByteCount = 2 * BodyFormat.blockByteCount
@@ -148,6 +148,7 @@ package final class BackupExporter: Sendable {
             change { progress in
                 progress.state = .done(id: file.end.id)
                 progress.lost = file.lost
+                progress.claim = file.header.outside?.claim
             }
             if !file.lost.isEmpty {
                 logger.warning(
@@ -181,18 +182,26 @@ package final class BackupExporter: Sendable {
         var (exported, reservation) = try await makeCheckpoint(request, threads)
         defer { source.bodies.lifetimes.unreserve(reservation, through: nil) }
         let result: Result<BackupFile, BackupError>
+        var claim: StateClaim?
         do throws(BackupError) {
+            let (snapshot, created) = (exported.snapshot, clock())
+            claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) in
+                try StateClaim.of(snapshot, for: .file(created: created), source.outside.settings)
+            }
+            let skipsLost = request.withData && request.skipsLost
+            let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
             var lost: [LostObject] = []
-            let bodies = request.withData && request.skipsLost ? try await lostBodies(of: exported, request, threads) : []
+            let bodies = skipsLost ? try await lostBodies(of: exported, in: lostStores, request, threads) : []
             if !bodies.isEmpty {
                 (exported, lost) = try await BackupError.blocking(on: threads) { [exported] () throws(BackupError) in
                     try exported.givingUp(bodies)
                 }
             }
-            var file = try await write(exported, request, reservation, in: directory, threads)
+            var file = try await write(exported, request, reservation, claim: claim?.name, in: directory, threads)
             file.lost = lost
             result = .success(file)
         } catch { result = .failure(error) }
+        if (try? result.get())?.header.outside?.claim == nil { await claim?.drop(logger) }
         _ = await threads.runBlocking { [exported] in exported.remove() }
         return try result.get()
     }
@@ -217,10 +226,12 @@ package final class BackupExporter: Sendable {
 
     /// Reads every body once, because the header and the store must be final before the first body is written.
     private func lostBodies(
-        of exported: ExportedState, _ request: BackupRequest, _ threads: NIOThreadPool
+        of exported: ExportedState, in lostStores: Set<String>, _ request: BackupRequest, _ threads: NIOThreadPool
     ) async throws(BackupError) -> Set<BodyID> {
         var pace = BackupPace(bytesPerSecond: request.bytesPerSecond)
-        var lost: Set<BodyID> = []
+        var lost = try await BackupError.blocking(on: threads) { () throws(BackupError) in
+            try StoredReferences.ids(inStores: lostStores, of: exported.snapshot)
+        }
         try await forEachBody(of: exported, threads) { body async throws(BackupError) in
             do throws(BackupError) {
                 try await source.read(body, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
@@ -249,11 +260,12 @@ package final class BackupExporter: Sendable {
     }
 
     private func write(
-        _ exported: ExportedState, _ request: BackupRequest, _ reservation: Int, in directory: String, _ threads: NIOThreadPool
+        _ exported: ExportedState, _ request: BackupRequest, _ reservation: Int, claim: String?, in directory: String,
+        _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         let (source, program, created) = (source, program, clock())
         let header = try await BackupError.blocking(on: threads) { () throws(BackupError) in
-            let header = try exported.makeHeader(request, source, program: program, created: created)
+            let header = try exported.makeHeader(request, source, program: program, created: created, claim: claim)
             try BackupError.requireSpace(header.fileByteCount, at: directory, source.fileSystem)
             return header
         }

@@ -5,7 +5,9 @@ import MetadataState
 ///
 ///     header │ each store file, its CRC32C │ each body: head, content, blocks' checksums, their CRC32C │ end
 package enum BackupFormat {
-    package static let version: UInt32 = 2
+    package static let version: UInt32 = 3
+    /// The first version whose header has a `BackupOutside`. Files without one keep an earlier version.
+    static let outsideVersion: UInt32 = 3
     /// The newest cluster version whose records this build reads, and so the version of a single node's state.
     package static let stateVersionMax: UInt32 = ClusterVersion.newest.rawValue
     /// The newest state that is written as version 1. Readers of that version never look at the version of the state.
@@ -24,6 +26,7 @@ package enum BackupFormat {
     package static let byteCountMax: UInt64 = 1 << 60
     /// What a file's name must end with.
     package static let nameSuffix = ".snap"
+    static let claimPrefix = "backup-"
 
     /// "rustfs-snapshot1" is not secret: it only separates this use of the hash from others.
     static let digestKey = SipHash128.Key(k0: 0x7275_7374_6673_2d73, k1: 0x6e61_7073_686f_7431)

@@ -48,10 +48,11 @@ package struct BackupHeader: Hashable, Sendable {
     package var hasBodies: Bool
     /// Sorted by name, each once.
     package var files: [StoreFile]
+    package var outside: BackupOutside?
 
     package init(
         created: UInt64, program: String, cluster: Cluster?, schemaVersion: UInt32, index: UInt64, digest: StateDigest,
-        figures: BackupFigures, hasBodies: Bool, files: [StoreFile]
+        figures: BackupFigures, hasBodies: Bool, files: [StoreFile], outside: BackupOutside? = nil
     ) {
         self.created = created
         self.program = program
@@ -63,6 +64,7 @@ package struct BackupHeader: Hashable, Sendable {
         self.figures = figures
         self.hasBodies = hasBodies
         self.files = files
+        self.outside = outside
         fileByteCount = 0
         let storeByteCount = files.reduce(UInt64(0)) { $0 + $1.byteCount + UInt64(BackupFormat.checksumByteCount) }
         fileByteCount =
@@ -76,7 +78,10 @@ package struct BackupHeader: Hashable, Sendable {
     /// The cluster version whose records the state may have. A member of an older one could not read them.
     package var stateVersion: UInt32 { cluster?.version ?? singleNodeVersion }
 
-    package var formatVersion: UInt32 { stateVersion > BackupFormat.stateVersionMaxInVersion1 ? BackupFormat.version : 1 }
+    package var formatVersion: UInt32 {
+        if outside != nil { return BackupFormat.outsideVersion }
+        return stateVersion > BackupFormat.stateVersionMaxInVersion1 ? 2 : 1
+    }
 
     // MARK: Bytes
 
@@ -106,6 +111,7 @@ package struct BackupHeader: Hashable, Sendable {
             bytes.append(contentsOf: name)
             bytes.appendLittleEndian(file.byteCount)
         }
+        outside?.append(to: &bytes)
         let byteCount = UInt32(bytes.count + BackupFormat.checksumByteCount)
         bytes.replaceSubrange(12..<16, with: [0, 8, 16, 24].map { UInt8(truncatingIfNeeded: byteCount >> $0) })
         bytes.appendLittleEndian(BackupFormat.checksum(bytes))
@@ -116,7 +122,9 @@ package struct BackupHeader: Hashable, Sendable {
     package init(decoding bytes: [UInt8]) throws(RecordDamage) {
         let span = unsafe bytes.span.bytes
         var reader = RecordReader("header")
-        _ = try reader.skip(BackupFormat.headByteCount, span)
+        _ = try reader.skip(BackupFormat.headerMagic.count, span)
+        let version = try reader.readUInt32(span)
+        _ = try reader.readUInt32(span)
         fileByteCount = try reader.readUInt64(span)
         created = try reader.readUInt64(span)
         let hasCluster = try Self.readFlag(&reader, span)
@@ -137,6 +145,7 @@ package struct BackupHeader: Hashable, Sendable {
         let programByteCount = Int(try reader.readUInt8(span))
         program = try reader.readString(programByteCount, span)
         files = try Self.readFiles(&reader, span)
+        if version >= BackupFormat.outsideVersion { outside = try BackupOutside(&reader, span) }
         _ = try reader.skip(BackupFormat.checksumByteCount, span)
         try reader.expectEnd(span)
         guard self == Self(copying: self) else { throw RecordDamage("header", "its sizes contradict one another") }
@@ -146,7 +155,8 @@ package struct BackupHeader: Hashable, Sendable {
     private init(copying other: BackupHeader) {
         self.init(
             created: other.created, program: other.program, cluster: other.cluster, schemaVersion: other.schemaVersion,
-            index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files)
+            index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files,
+            outside: other.outside)
         singleNodeVersion = other.singleNodeVersion
     }
 
@@ -189,7 +199,7 @@ package struct BackupFigures: Hashable, Sendable {
     package var versions: UInt64 = 0
     /// Bytes of the bodies of all versions, inline and stored.
     package var bytes: UInt64 = 0
-    /// Stored bodies that the state names, those of parts of unfinished uploads among them.
+    /// Stored bodies that the state names, those of parts of unfinished uploads among them. Outside bodies do not count.
     package var bodies: UInt64 = 0
     package var bodyBytes: UInt64 = 0
     /// What the stored bodies take up in a file that has them, with their heads and checksums.

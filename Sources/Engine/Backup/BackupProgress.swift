@@ -4,7 +4,7 @@ package import MetadataState
 package struct BackupRequest: Hashable, Sendable {
     /// Absolute; its directory exists, it ends with `.snap`, and there is no such file.
     package var path: String
-    /// The bodies above the inline size, too.
+    /// The bodies above the inline size, too, except those in outside stores.
     package var withData: Bool
     /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
     package var skipsLost = false
@@ -36,6 +36,8 @@ package struct BackupProgress: Sendable {
     package var omittedBodyCount: UInt64 = 0
     /// What `skipsLost` has left out, once the backup is done.
     package var lost: [LostObject] = []
+    /// The file's claim on outside bodies, once the backup is done.
+    package var claim: String?
 
     init(_ request: BackupRequest) { self.request = request }
 }

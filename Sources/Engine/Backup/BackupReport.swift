@@ -6,6 +6,13 @@ import MetadataState
 ///
 /// Its encoding is a document of the administration interface, whose members are those of docs/operations/backup.md.
 package struct BackupReport: Encodable, Hashable, Sendable {
+    package struct OutsideStore: Encodable, Hashable, Sendable {
+        package let name: String
+        package let id: String
+        package let bodies: UInt64
+        package let bodyBytes: UInt64
+    }
+
     private static let nameWidth = 10
 
     package let path: String
@@ -31,6 +38,10 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     package let bodies: UInt64
     package let bodyBytes: UInt64
     package let withData: Bool
+    /// The stores that a restore needs. Nil if there are none, as are the next two.
+    package let outsideStores: [OutsideStore]?
+    package let lineage: String?
+    package let claim: String?
     package let storeFiles: Int
     package let storeBytes: UInt64
     /// Whether all of the file was read, and has passed the checks of a restore.
@@ -57,6 +68,11 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         bodies = header.figures.bodies
         bodyBytes = header.figures.bodyBytes
         withData = header.hasBodies
+        outsideStores = header.outside?.stores.map {
+            OutsideStore(name: $0.name, id: "\($0.id)", bodies: $0.bodies.count, bodyBytes: $0.bodies.bytes)
+        }
+        lineage = header.outside.map { "\($0.lineage)" }
+        claim = header.outside?.claim
         storeFiles = header.files.count
         storeBytes = header.storeByteCount
         verified = isVerified
@@ -90,7 +106,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         let origin = clusterId.map { "cluster \($0) (version \(clusterVersion ?? 0))" } ?? "a single node"
         let term = term.map { " of term \($0)" } ?? ""
         let place = withData ? "in the file" : "not in the file"
-        let rows = [
+        var rows: [(String, String)] = [
             ("file", "\(path), \(bytes) bytes, format \(formatVersion)"),
             ("id", id),
             ("created", "\(created) by \(program)"),
@@ -99,6 +115,13 @@ package struct BackupReport: Encodable, Hashable, Sendable {
             ("digest", "\(digest), schema \(schemaVersion)"),
             ("content", "\(buckets) buckets, \(objects) objects, \(versions) versions (\(objectBytes) bytes)"),
             ("bodies", bodies == 0 ? "none" : "\(bodies) (\(bodyBytes) bytes), \(place)"),
+        ]
+        for store in outsideStores ?? [] {
+            rows.append(("outside", "\(store.bodies) bodies (\(store.bodyBytes) bytes) in \(store.name), not in the file"))
+        }
+        if let lineage { rows.append(("lineage", lineage)) }
+        if let claim { rows.append(("claim", claim)) }
+        rows += [
             ("store", "\(storeFiles) files (\(storeBytes) bytes)"),
             ("checked", verified ? "all checksums match" : "beginning and end only"),
         ]

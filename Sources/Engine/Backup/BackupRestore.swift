@@ -1,5 +1,5 @@
 import BodyIdentity
-import Engines
+package import Engines
 package import FileAccess
 package import Logging
 import MetadataState
@@ -14,7 +14,7 @@ import ObjectDataStore
 /// written, and as it is.
 ///
 /// ```
-///   verify ─► marker ─► store: unpack, open, check, leave the cluster ─► bodies ─► remove the marker
+///   verify ─► marker ─► store: unpack, open, check ─► claim ─► bodies ─► leave the cluster ─► remove the marker
 /// ```
 ///
 /// As long as the marker is there no server starts on the directory (`refuseInterrupted`): a crash leaves nothing that looks whole.
@@ -44,10 +44,15 @@ package struct BackupRestore: Sendable {
     private static let harmlessNames: Set<String> = ["LOCK", foreignName]
 
     private let target: Target
+    private let outside: OutsideSettings
     private let fileSystem: any FileSystem
     private let logger: Logger
 
-    package init(to target: Target, fileSystem: any FileSystem = POSIXFileSystem(), logger: Logger) {
+    package init(
+        to target: Target, outside: OutsideSettings = OutsideSettings(), fileSystem: any FileSystem = POSIXFileSystem(),
+        logger: Logger
+    ) {
+        self.outside = outside
         self.target = target
         self.fileSystem = fileSystem
         self.logger = logger
@@ -63,6 +68,7 @@ package struct BackupRestore: Sendable {
     /// Blocks its thread as well as suspending: for a program that does nothing else.
     ///
     /// - Parameter skipsLost: objects whose bodies are damaged in the file, or are not in it, are given up instead of refusing the file.
+    ///   So are those in an outside store that is known to be lost.
     /// - Returns: what was restored, and what was given up.
     /// - Throws: `BackupError`; nothing is left then but empty directories, or, where not even that is possible, the marker.
     package func run(_ path: String, skipsLost: Bool = false) async throws(BackupError) -> BackupFile {
@@ -71,6 +77,7 @@ package struct BackupRestore: Sendable {
         if figures.bodies > 0, !file.header.hasBodies, !skipsLost {
             throw .withoutBodies(path: path, bodies: figures.bodies, bytes: figures.bodyBytes)
         }
+        for store in file.header.outside?.stores ?? [] { _ = try outside.client(neededBySnapshot: store.name) }
         var sections = BackupSections(of: file) { _ in skipsLost }
         while try sections.next() != nil {
             while try sections.read() != nil {}
@@ -90,7 +97,7 @@ package struct BackupRestore: Sendable {
             try BackupError.files { () throws(FileSystemError) in try prepare() }
             try BackupError.requireSpace(file.header.storeByteCount, at: target.keyValuePath, fileSystem)
             try BackupError.requireSpace(figures.framedBodyByteCount, at: target.objectDataPath, fileSystem)
-            restored = try await write(file, damaged: sections.damagedBodies)
+            restored = try await write(file, damaged: sections.damagedBodies, skipsLost: skipsLost)
         } catch {
             withExtendedLifetime(lock) { tidyUp() }
             throw error
@@ -157,20 +164,26 @@ package struct BackupRestore: Sendable {
 
     // MARK: Writing
 
-    private func write(_ file: OpenedBackup, damaged: Set<BodyID>) async throws(BackupError) -> BackupFile {
+    private func write(_ file: OpenedBackup, damaged: Set<BodyID>, skipsLost: Bool) async throws(BackupError) -> BackupFile {
         var sections = BackupSections(of: file) { damaged.contains($0) }
         let first = try sections.unpackStore(into: target.keyValuePath, fileSystem)
         try BackupError.files { () throws(FileSystemError) in try fileSystem.synchronizeDirectory(target.keyValuePath) }
         let store = try RestoredStore(at: target.keyValuePath, expecting: file)
+        let lineage = OutsideID.random()
+        var claim: StateClaim?
         do throws(BackupError) {
-            let loss = try store.giveUp(damaged: damaged)
+            claim = try StateClaim.of(store.snapshot, for: .restoredState(lineage: lineage), outside)
+            let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
+            let loss = try store.giveUp(damaged: damaged, stores: lostStores)
             if let first { try await writeBodies(first, &sections, store, except: loss.bodies) }
             var restored = file.summary
             restored.lost = loss.objects
-            restored.hasPausedLifecycle = try store.finish()
+            restored.hasPausedLifecycle = try store.finish(as: lineage)
+            if let claim, lostStores.count < claim.storeCount { restored.restoredClaim = claim.name }
             return restored
         } catch {
             store.close()
+            await claim?.drop(logger)
             throw error
         }
     }

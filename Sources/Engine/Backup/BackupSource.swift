@@ -14,30 +14,34 @@ package struct BackupSource: Sendable {
     /// On the file system of the store, so that a checkpoint is made of links.
     package var keyValuePath: String
     package var fileSystem: any FileSystem
+    /// The engine's own files.
     package var bodies: any BodyStore
+    let outside: OutsideBodyStore
     /// The cluster that a state belongs to; nil: none.
     package var cluster: @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
 
     package init(
-        keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore,
+        keyValuePath: String, fileSystem: any FileSystem, bodies: OutsideBodyStore,
         store: @escaping @Sendable () throws(Closed) -> RocksDBStore,
         cluster: @escaping @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
     ) {
         self.keyValuePath = keyValuePath
         self.fileSystem = fileSystem
-        self.bodies = bodies
+        self.bodies = bodies.local
+        outside = bodies
         self.store = store
         self.cluster = cluster
     }
 
-    /// Reads a body from front to back. Every chunk but the last has `chunkByteCount` bytes.
+    /// Reads a local body from front to back, even if it moves out meanwhile. Every chunk but the last has `chunkByteCount` bytes.
     ///
     /// - Throws: `.body` if it is missing or damaged; `.stopped` if the task is cancelled; `.bodyStore` or `.fileSystem` for a
     ///   failure that says nothing about the body.
     package func read(
         _ body: StoredBody, chunkByteCount: Int, _ visit: ([UInt8], _ offset: UInt64) async throws(BackupError) -> Void
     ) async throws(BackupError) {
-        let reader = bodies.makeReader(for: .backup)
+        var reader = bodies.makeReader(for: .backup)
+        var source: OutsideCopy?
         for offset in stride(from: 0, to: body.length, by: chunkByteCount) {
             if Task.isCancelled { throw .stopped }
             let count = Int(min(body.length - offset, UInt64(chunkByteCount)))
@@ -47,7 +51,14 @@ package struct BackupSource: Sendable {
                 do throws(BodyStoreError) {
                     let piece = try await reader.read(body, at: offset + UInt64(bytes.count), maxByteCount: count - bytes.count)
                     bytes.append(contentsOf: piece.readableBytesView)
-                } catch { throw error.isLoss ? .body(body, error.reported) : BackupError(error) }
+                } catch {
+                    guard error.isLoss else { throw BackupError(error) }
+                    // Unlike a request, this must not wait for a leader or for the applier.
+                    guard let moved = try? await outside.location(of: body.id, .eventual)?.copy, moved != source else {
+                        throw .body(body, error.reported)
+                    }
+                    (reader, source) = (outside.makeReader(of: moved), moved)
+                }
             }
             try await visit(bytes, offset)
         }
@@ -87,7 +98,7 @@ extension BackedUpEngine {
 extension LocalEngine: BackedUpEngine {
     package var backupSource: BackupSource {
         BackupSource(
-            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies,
+            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: outside,
             store: { [weak self] () throws(EngineError) in
                 guard let self else { throw EngineError(.unavailable, "the engine is closed") }
                 return store

@@ -128,7 +128,7 @@ package struct ExportedState: Sendable {
 
     /// Blocks for as long as it takes to read the names of all bodies.
     func makeHeader(
-        _ request: BackupRequest, _ source: BackupSource, program: String, created: UInt64
+        _ request: BackupRequest, _ source: BackupSource, program: String, created: UInt64, claim: String?
     ) throws(BackupError) -> BackupHeader {
         let snapshot = snapshot
         let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
@@ -143,8 +143,10 @@ package struct ExportedState: Sendable {
             return files
         }
         return BackupHeader(
-            created: created, program: program, cluster: cluster, schemaVersion: KeySchema.schemaVersion,
-            index: machine.appliedIndex, digest: machine.digest, figures: figures, hasBodies: request.withData, files: files)
+            created: created, program: program, cluster: cluster,
+            schemaVersion: machine.outside == nil ? KeySchema.schemaVersion : KeySchema.outsideSchemaVersion,
+            index: machine.appliedIndex, digest: machine.digest, figures: figures, hasBodies: request.withData, files: files,
+            outside: BackupOutside(of: machine.outside, claim: claim))
     }
 
     /// Blocks for as long as it takes to read the names of all bodies.
@@ -157,7 +159,7 @@ package struct ExportedState: Sendable {
         return reservation
     }
 
-    /// The bodies that the state names, in order, behind one; empty at the end.
+    /// The local bodies that the state names, in order, behind one; empty at the end.
     package func bodies(after last: BodyID?, countMax: Int = pageCount) throws(BackupError) -> [StoredBody] {
         var bodies: [StoredBody] = []
         let start = last.map { KeySchema.body($0) + [0] } ?? []
@@ -181,11 +183,30 @@ extension RocksDBSnapshot {
 
 /// The family `bodies`, in order.
 enum StoredReferences {
-    /// Visits the bodies that a state names, until `visit` returns false.
+    /// Visits the bodies that belong in a file with data, until `visit` returns false. A body that is half-way back from an outside
+    /// store is not among them: the claim keeps its copy, and a restore makes it an outside body again.
     ///
     /// - Throws: `.state`, `.store`.
     static func forEach(
         in snapshot: RocksDBSnapshot, from start: [UInt8] = [], _ visit: (StoredBody) -> Bool
+    ) throws(BackupError) {
+        try scan(snapshot, from: start) { id, reference in
+            reference.copy != nil || visit(StoredBody(id: id, length: reference.length))
+        }
+    }
+
+    static func ids(inStores stores: Set<String>, of snapshot: RocksDBSnapshot) throws(BackupError) -> Set<BodyID> {
+        guard !stores.isEmpty else { return [] }
+        var ids: Set<BodyID> = []
+        try scan(snapshot, from: []) { id, reference in
+            if let copy = reference.copy, stores.contains(copy.store) { ids.insert(id) }
+            return true
+        }
+        return ids
+    }
+
+    private static func scan(
+        _ snapshot: RocksDBSnapshot, from start: [UInt8], _ visit: (BodyID, BodyReference) -> Bool
     ) throws(BackupError) {
         let cursor = try BackupError.store { () throws(KeyValueStoreError) in
             let cursor = try snapshot.makeCursor(in: KeySchema.bodies, from: start, to: nil, tier: .all)
@@ -200,7 +221,7 @@ enum StoredReferences {
             guard let id, case .success(let reference) = decoded else {
                 throw .state(.damaged(RecordDamage("BodyReference", "its key or value is malformed")))
             }
-            guard visit(StoredBody(id: id, length: reference.length)) else { return }
+            guard visit(id, reference) else { return }
             try BackupError.store { () throws(KeyValueStoreError) in try cursor.next() }
         }
     }

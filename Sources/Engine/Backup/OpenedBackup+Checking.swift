@@ -14,7 +14,9 @@ extension OpenedBackup {
         if let problem = report.problems.first {
             throw .damaged(path: path, reason: "its state is inconsistent (\(problem))")
         }
+        let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         guard report.appliedIndex == header.index, report.digest == header.digest,
+            BackupOutside(of: machine.outside, claim: header.outside?.claim) == header.outside,
             try BackupFigures(of: snapshot) == header.figures
         else { throw .damaged(path: path, reason: "its state does not match its header") }
     }
@@ -37,7 +39,7 @@ extension OpenedBackup {
         let reference = try BackupError.records { () throws(MetadataStoreFailure) in
             try StoredRecords.read(snapshot, KeySchema.body(body.id), in: KeySchema.bodies, BodyReference.decode)
         }
-        guard reference?.length == body.length else {
+        guard let reference, reference.length == body.length, reference.copy == nil else {
             throw .damaged(path: path, reason: "its state does not refer to the body \(body.id)")
         }
     }

@@ -10,6 +10,8 @@ package struct BackupFile: Hashable, Sendable {
     package internal(set) var lost: [LostObject] = []
     /// The file was restored just now, and has lifecycle rules.
     package var hasPausedLifecycle = false
+    /// The file was restored into a directory just now, and the new state has this claim on outside bodies.
+    package internal(set) var restoredClaim: String?
 
     init(_ header: BackupHeader, _ end: BackupEnd, path: String) {
         self.header = header
@@ -61,7 +63,7 @@ package struct OpenedBackup: Sendable {
         guard let end, end.fileByteCount == byteCount else { throw .damaged(path: path, reason: "its trailer is invalid") }
         self.end = end
         isStateAlone = false
-        guard header.schemaVersion == KeySchema.schemaVersion else {
+        guard KeySchema.supports(header.schemaVersion) else {
             throw .unknownSchema(path: path, header.schemaVersion)
         }
     }
@@ -86,7 +88,7 @@ package struct OpenedBackup: Sendable {
         guard byteCount == stateByteCount else {
             throw .cutShort(path: path, byteCount: byteCount, expected: stateByteCount)
         }
-        guard header.schemaVersion == KeySchema.schemaVersion else {
+        guard KeySchema.supports(header.schemaVersion) else {
             throw .unknownSchema(path: path, header.schemaVersion)
         }
     }

@@ -6,7 +6,7 @@ import MetadataState
 /// The store that was unpacked from a backup file, on its way to be a single node's.
 struct RestoredStore: Sendable {
     private let store: RocksDBStore
-    private let snapshot: RocksDBSnapshot
+    let snapshot: RocksDBSnapshot
     private let file: OpenedBackup
 
     /// Opens it, and looks whether it is what the file says: every record is read, and the digest computed anew. Blocks.
@@ -29,9 +29,9 @@ struct RestoredStore: Sendable {
     /// - Throws: `.damaged` if the state in the file does not name that body.
     func expect(_ body: StoredBody) throws(BackupError) { try file.expect(body, in: snapshot) }
 
-    /// Removes the objects that need a damaged body, or any stored body if the file has none. Blocks.
-    func giveUp(damaged: Set<BodyID>) throws(BackupError) -> BackupLoss {
-        var lost = damaged
+    /// Removes the objects that need a damaged body, a lost outside store, or any local body if the file has none. Blocks.
+    func giveUp(damaged: Set<BodyID>, stores: Set<String>) throws(BackupError) -> BackupLoss {
+        var lost = damaged.union(try StoredReferences.ids(inStores: stores, of: snapshot))
         if !file.header.hasBodies {
             try StoredReferences.forEach(in: snapshot) { body in
                 lost.insert(body.id)
@@ -41,16 +41,17 @@ struct RestoredStore: Sendable {
         return try BackupLoss(of: lost, in: store)
     }
 
-    /// Drops what replication keeps, makes everything durable, and closes the store. Blocks.
+    /// Begins the lineage, drops what replication keeps, makes everything durable, and closes the store. Blocks.
     ///
     /// - Returns: whether it has paused lifecycle, because the state has rules. They may be the reason for the restore.
-    func finish() throws(BackupError) -> Bool {
+    func finish(as lineage: OutsideID) throws(BackupError) -> Bool {
         let (store, snapshot) = (store, store.makeSnapshot())
         var machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         let transaction = store.makeTransaction()
         let hasRules = try snapshot.hasLifecycleRules()
         try BackupError.records { () throws(MetadataStoreFailure) in
             try machine.continueCoordination(at: LocalEngineConfiguration.systemClock(), in: transaction)
+            try machine.beginLineage(lineage, in: transaction)
             try machine.leaveCluster(in: transaction)
             guard hasRules else { return }
             var effects = ApplyEffects()

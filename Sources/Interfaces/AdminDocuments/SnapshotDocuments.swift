@@ -44,6 +44,8 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
     package var bytesTotal: UInt64
     /// Names what the file contains; once it is whole.
     package var id: String?
+    /// Keeps the file's bodies in outside stores. Nil until the file is whole, and if it has none there.
+    package var claim: String?
     /// Why it failed.
     package var error: String?
     /// Large bodies that a file without data lacks; nil: none.

@@ -14,7 +14,7 @@ struct Restore: AsyncParsableCommand {
         discussion: """
             The directory must be empty or must not exist. A server started on it serves the snapshot's contents, either alone \
             or as the first node of a new cluster. The other nodes of that cluster start with empty directories. Pass --config \
-            if the configuration places the store or the bodies elsewhere.
+            if the snapshot uses outside stores, or if the configuration places the store or the bodies elsewhere.
 
             Exit codes: 0 restored, 1 restore failed, 64 invalid command line, 65 the file is damaged, incomplete or not a \
             snapshot file, 78 invalid configuration.
@@ -34,16 +34,14 @@ struct Restore: AsyncParsableCommand {
     var skipLost = false
 
     mutating func run() async throws {
-        let configuration = try load()
-        // As the server has it.
-        umask(0o077)
-        let writer = LineWriter()
-        let logger = Logger(label: "rustfs-metadata") { label in
-            LineLogHandler(label: label, level: .warning, format: .logfmt, writer: writer)
+        let engine = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
+        let restoring: BackupRestore
+        do { restoring = try await engine.makeRestore() } catch {
+            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            throw ExitCode.badConfiguration
         }
-        let engine = EngineConfiguration(configuration, logger: logger)
         do throws(BackupError) {
-            let file = try await engine.restoring.run(AbsolutePath.of(path), skipsLost: skipLost)
+            let file = try await restoring.run(AbsolutePath.of(path), skipsLost: skipLost)
             var lines = BackupReport(file, isVerified: true).lines
             if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
             for line in lines { print(line) }
@@ -51,18 +49,29 @@ struct Restore: AsyncParsableCommand {
             print("restored  \(engine.directory); start a server on it")
             print(
                 "          For a cluster, restore on this node only: the others start with empty directories and copy from it.")
+            if let claim = file.restoredClaim {
+                print("          Its claim on the outside bodies is \(claim). Drop it only if you discard this data.")
+            }
             if file.hasPausedLifecycle { print("          \(RestoreDocument.pauseNotice)") }
         } catch {
             LineWriter.standardError.write("rustfs-metadata: \(error)")
             throw error.isOfFile ? ExitCode.badData : ExitCode.cannotRun
         }
     }
+}
 
-    private func load() throws -> ServerConfiguration {
+extension EngineConfiguration {
+    /// For a command that works on a data directory without a server. It also sets the server's umask.
+    static func offline(file: String?, dataDirectory: String) throws -> EngineConfiguration {
+        umask(0o077)
+        let writer = LineWriter()
+        let logger = Logger(label: "rustfs-metadata") { label in
+            LineLogHandler(label: label, level: .warning, format: .logfmt, writer: writer)
+        }
         do throws(InvalidConfiguration) {
-            return try ServerConfiguration.load(
-                file: config, environment: ProcessInfo.processInfo.environment, flags: ["--data": dataDir]
-            ).configuration
+            let loaded = try ServerConfiguration.load(
+                file: file, environment: ProcessInfo.processInfo.environment, flags: ["--data": dataDirectory])
+            return EngineConfiguration(loaded.configuration, logger: logger)
         } catch {
             LineWriter.standardError.write(error.description)
             throw ExitCode.badConfiguration

@@ -7,7 +7,8 @@ import Telemetry
 /// `rustfs-metadata snapshot`: what can be done with snapshot files without a server.
 struct SnapshotCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "snapshot", abstract: "Inspect snapshot files.", subcommands: [Inspect.self])
+        commandName: "snapshot", abstract: "Create and inspect snapshot files.",
+        subcommands: [CreateSnapshot.self, Inspect.self])
 
     enum Output: String, ExpressibleByArgument {
         case text, json

@@ -82,7 +82,7 @@ struct SnapshotRequests: SnapshotAdministration {
         case .stopped: (.serviceUnavailable, "Stopping")
         case .spaceMissing: (.insufficientStorage, "NoSpace")
         case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
-            .notEmpty,
+            .notEmpty, .outsideStore, .collected,
             .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store:
             (.internalServerError, "Failed")
         }
@@ -101,6 +101,7 @@ extension SnapshotExportDocument {
             path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
             bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
         if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
+        claim = progress.claim
         if !progress.lost.isEmpty { lostCount = progress.lost.count }
     }
 }
@@ -149,6 +150,8 @@ extension RestoreError {
     fileprivate var code: String {
         switch self {
         case .file(.spaceMissing): "NoSpace"
+        case .file(.outsideStore): "OutsideStore"
+        case .file(.collected): "BodiesCollected"
         case .file(let error): error.isOfFile ? "InvalidFile" : "Failed"
         case .busy: "Busy"
         case .version: "ClusterVersion"

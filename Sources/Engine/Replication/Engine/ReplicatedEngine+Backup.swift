@@ -8,7 +8,7 @@ extension ReplicatedEngine: BackedUpEngine {
     package var backupSource: BackupSource {
         let version = supportedVersion
         return BackupSource(
-            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies,
+            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: outside,
             store: { [weak node] () throws(EngineError) in
                 guard let node, !node.isClosed else { throw EngineError(.unavailable, "the engine is closed") }
                 return node.applier.store

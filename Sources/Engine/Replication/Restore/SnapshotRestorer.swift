@@ -16,8 +16,8 @@ import Synchronization
 /// Replaces the state of the running cluster by that of a snapshot file on this node, one at a time.
 ///
 /// ```
-///   verify ─► begin (nothing is deleted from here on) ─► who has which bodies? ─► send what is missing, and the state ─► replace
-///                └── any failure: cancel; nothing has changed
+///   verify ─► claim ─► begin (nothing is deleted from here on) ─► who has which bodies? ─► send what is missing, and the state ─► replace
+///                         └── any failure: cancel, and drop the claim; nothing has changed
 /// ```
 ///
 /// What blocks runs on a thread of its own, with low priority. Bodies are handled a page at a time.
@@ -181,6 +181,8 @@ package final class SnapshotRestorer: Sendable {
         var summary = file.summary
         summary.hasPausedLifecycle = try await blocking(threads) { () throws(BackupError) in try state.hasLifecycleRules() }
         let id = RestoreID(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        let claim = try await takeClaim(on: state, for: id, on: threads)
+        var mayBeReplaced = false
         var attempt = RestoreAttempt(id, in: await node.bodies.members())
         var result = Result<UInt64, RestoreError>.failure(.stopped)
         steps: while let step = attempt.step {
@@ -193,6 +195,9 @@ package final class SnapshotRestorer: Sendable {
                 } else {
                     result = Self.entry(of: outcome)
                 }
+                if case .replace = change {
+                    mayBeReplaced = if case .failure(.refused) = result { false } else { true }
+                }
             case .prepare:
                 do throws(RestoreError) { try await prepare(file, state, &attempt, on: threads) } catch {
                     result = .failure(error)
@@ -204,6 +209,7 @@ package final class SnapshotRestorer: Sendable {
                 attempt.discarded()
             }
         }
+        if !mayBeReplaced { await claim?.drop(logger) }
         if case .failure(.refused(let refusal)) = result, refusal.code == .objectLocked {
             // The log does not say which version was locked meanwhile.
             try await checkLocks(file, state, on: threads)
@@ -211,10 +217,29 @@ package final class SnapshotRestorer: Sendable {
         return RestoredSnapshot(file: summary, entry: try result.get())
     }
 
+    private func attachedEngine() throws(RestoreError) -> ReplicatedEngine {
+        guard let engine = state.withLock({ $0.engine }) else { throw .stopped }
+        return engine
+    }
+
+    private func takeClaim(
+        on saved: ExportedState, for id: RestoreID, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> StateClaim? {
+        let settings = try attachedEngine().outside.settings
+        let claim = try await blocking(threads) { () throws(BackupError) in
+            try StateClaim.of(saved.snapshot, for: .restoredState(lineage: id.lineage), settings)
+        }
+        do throws(BackupError) { _ = try await claim?.take() } catch {
+            await claim?.drop(logger)
+            throw Task.isCancelled ? .stopped : .file(error)
+        }
+        return claim
+    }
+
     /// - Throws: `.locked`.
     private func checkLocks(_ file: OpenedBackup, _ saved: ExportedState, on threads: NIOThreadPool) async throws(RestoreError)
     {
-        guard let engine = state.withLock({ $0.engine }) else { throw .stopped }
+        let engine = try attachedEngine()
         let view: EngineView
         do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
         let passed = engine.passedMilliseconds
@@ -266,8 +291,9 @@ package final class SnapshotRestorer: Sendable {
         enter(.comparing, byteCount: file.header.figures.bodyBytes)
         try await checkLocks(file, state, on: threads)
         let missing = try await countMissing(of: state, &attempt, on: threads, progress: did)
-        guard missing.bodies == 0 || file.header.hasBodies else {
-            throw .absent(path: file.path, bodies: missing.bodies, bytes: missing.bytes)
+        if missing.bodies > 0, !file.header.hasBodies {
+            let absent = try await countMissing(of: state, &attempt, exceptMovedOut: true, on: threads)
+            guard absent.bodies == 0 else { throw .absent(path: file.path, bodies: absent.bodies, bytes: absent.bytes) }
         }
         enter(.sending, byteCount: missing.bytes + file.stateByteCount)
         if missing.bodies > 0 { try await sendBodies(of: file, state, &attempt, on: threads) }
@@ -305,14 +331,24 @@ package final class SnapshotRestorer: Sendable {
     }
 
     private func countMissing(
-        of state: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool, progress: (Int) -> Void = { _ in }
+        of state: ExportedState, _ attempt: inout RestoreAttempt, exceptMovedOut: Bool = false, on threads: NIOThreadPool,
+        progress: (Int) -> Void = { _ in }
     ) async throws(RestoreError) -> (bodies: UInt64, bytes: UInt64) {
         var (bodies, bytes): (UInt64, UInt64) = (0, 0)
         try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
+            if isMissing, exceptMovedOut, try await outsideCopy(of: body) != nil { return }
             if isMissing { (bodies, bytes) = (bodies + 1, bytes + body.length) }
             progress(Int(clamping: body.length))
         }
         return (bodies, bytes)
+    }
+
+    /// Where a body is that was local in the saved state, if it has moved out since.
+    private func outsideCopy(of body: StoredBody) async throws(RestoreError) -> OutsideCopy? {
+        let outside = try attachedEngine().outside
+        do throws(EngineError) { return try await outside.location(of: body.id, .eventual)?.copy } catch {
+            throw .refused(error)
+        }
     }
 
     /// - Returns: those that no quorum has.
@@ -354,15 +390,35 @@ package final class SnapshotRestorer: Sendable {
         defer { attempt.sent = sent }
         try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
             guard isMissing else { return }
+            if sent.count < Self.discardCountMax { sent.append(body.id) }
+            guard file.header.hasBodies else { return try await sendMovedOut(body, for: file) }
             while let section = try await blocking(threads, { () throws(BackupError) in try sections.next() }) {
                 if section == .body(body) {
-                    if sent.count < Self.discardCountMax { sent.append(body.id) }
                     _ = try await send(copyOf: body.id, read)
                     return
                 }
                 while try await read() != nil {}
             }
             throw .file(.damaged(path: file.path, reason: "it lacks bodies that its state refers to"))
+        }
+    }
+
+    private func sendMovedOut(_ body: StoredBody, for file: OpenedBackup) async throws(RestoreError) {
+        guard let source = try await outsideCopy(of: body) else {
+            throw .absent(path: file.path, bodies: 1, bytes: body.length)
+        }
+        let reader = try attachedEngine().outside.makeReader(of: source)
+        var offset: UInt64 = 0
+        _ = try await send(copyOf: body.id) { () async throws(RestoreError) -> [UInt8]? in
+            guard offset < body.length else { return nil }
+            let count = Int(min(UInt64(Self.chunkByteCount), body.length - offset))
+            do throws(BodyStoreError) {
+                let piece = try await reader.read(body, at: offset, maxByteCount: count)
+                offset += UInt64(piece.readableBytes)
+                return Array(piece.readableBytesView)
+            } catch {
+                throw .file(.outsideStore(reason: "a body that has moved out cannot be read: \(error.reported.detail)"))
+            }
         }
     }
 

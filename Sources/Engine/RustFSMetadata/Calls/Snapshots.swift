@@ -14,6 +14,8 @@ public struct Snapshot: Sendable, Hashable {
     public var objectCount: UInt64
     /// Whether the snapshot includes the bodies larger than 128 KiB.
     public var hasBodies: Bool
+    /// The claim that keeps the snapshot's bodies in outside stores, if it has any there. Those bodies are never in the file.
+    public var claim: String?
 
     init(_ file: BackupFile) {
         path = file.path
@@ -23,6 +25,7 @@ public struct Snapshot: Sendable, Hashable {
         bucketCount = file.header.figures.buckets
         objectCount = file.header.figures.objects
         hasBodies = file.header.hasBodies
+        claim = file.header.outside?.claim
     }
 }
 
@@ -42,6 +45,14 @@ extension MetadataEngine {
                 try await core.exporter.create(BackupRequest(path: AbsolutePath.of(path), withData: withBodies)))
         } catch { throw MetadataError(error) }
     }
+
+    /// Drops the ``Snapshot/claim`` of a snapshot that you no longer need, so that its bodies in outside stores can be deleted.
+    ///
+    /// - Returns: Whether the claim existed.
+    @discardableResult
+    public func dropClaim(_ name: String) async throws(MetadataError) -> Bool {
+        try await answering { () async throws(EngineError) in try await core.coordinator.collector.dropClaim(name) }
+    }
 }
 
 extension EngineConfiguration {
@@ -52,20 +63,23 @@ extension EngineConfiguration {
     /// resume them through the server.
     ///
     /// - Parameter path: A file created by ``MetadataEngine/createSnapshot(at:withBodies:)`` or `rustfs-admin`. It must include
-    ///   the large bodies, if there are any.
+    ///   the large bodies, if there are any, and this configuration must have the outside stores that it uses.
     /// - Throws: ``MetadataError/Code/unusableSnapshot``, or ``MetadataError/Code/invalidArgument`` if the directory is not
     ///   empty. A failed restore leaves nothing behind.
     @discardableResult
     public func restore(fromSnapshot path: String) async throws(MetadataError) -> Snapshot {
+        let restoring = try await makeRestore()
         do throws(BackupError) { return Snapshot(try await restoring.run(AbsolutePath.of(path))) } catch {
             throw MetadataError(error)
         }
     }
 
-    package var restoring: BackupRestore {
-        BackupRestore(
+    package func makeRestore() async throws(MetadataError) -> BackupRestore {
+        let settings: OutsideSettings
+        do { settings = try await EngineOpening.outside(self) } catch { throw MetadataError(opening: error) }
+        return BackupRestore(
             to: BackupRestore.Target(
                 dataDirectory: directory, keyValuePath: paths.keyValue, objectDataPath: paths.objectData,
-                otherPaths: [paths.log, paths.snapshots]), logger: logger)
+                otherPaths: [paths.log, paths.snapshots]), outside: settings, logger: logger)
     }
 }

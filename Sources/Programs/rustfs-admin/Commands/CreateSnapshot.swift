@@ -19,7 +19,7 @@ struct CreateSnapshot: AdminCommand {
     @Option(help: ArgumentHelp("Absolute path of the new file. It must not exist.", valueName: "file.snap"))
     var path: String
 
-    @Flag(help: "Include the bodies of objects above 128 KiB.")
+    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
     var withData = false
 
     @Flag(help: "With --with-data: leave out the objects whose bodies are missing or damaged, and list them.")
@@ -80,14 +80,19 @@ struct CreateSnapshot: AdminCommand {
             "\(path): snapshot \(Amount.orUnknown(export.id)), \(Amount.bytes(export.bytesTotal)), contains the log up to entry "
                 + "\(Amount.orUnknown(export.index))")
         for object in export.lost ?? [] { Console.write(object.line) }
+        if let claim = export.claim {
+            Console.write("Bodies in outside stores are not in the file. The claim \(claim) keeps them there.")
+            Console.write("Remove the file with `rustfs-admin metadata snapshot delete`, which also drops the claim.")
+        }
         Console.write("The master key is not in the file. Keep a copy of it elsewhere: users' keys do not work without it.")
         Console.write("Encrypted objects cannot be read without their keys either: the master key, the keyring or Vault.")
     }
 
     private func warn(about export: SnapshotExportDocument) {
         if let count = export.bodiesOmitted {
+            let objects = export.claim == nil ? "all objects" : "the local objects"
             Console.warn(
-                "rustfs-admin: warning: the file lacks the bodies of all objects above 128 KiB (\(count) in all), so it cannot restore them. Add --with-data for a full backup."
+                "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. Add --with-data for a full backup."
             )
         }
         if let count = export.lostCount {

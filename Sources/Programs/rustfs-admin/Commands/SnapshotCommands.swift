@@ -3,7 +3,7 @@ import ArgumentParser
 struct SnapshotCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
-        abstract: "Create, inspect and restore snapshot files.",
+        abstract: "Create, inspect, restore and delete snapshot files.",
         discussion: "`rustfs-metadata restore` creates a data directory from a snapshot file, without a running cluster.",
-        subcommands: [CreateSnapshot.self, InspectSnapshot.self, RestoreSnapshot.self])
+        subcommands: [CreateSnapshot.self, InspectSnapshot.self, RestoreSnapshot.self, DeleteSnapshot.self])
 }
