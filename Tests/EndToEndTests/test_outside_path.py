@@ -7,7 +7,6 @@ import uuid
 
 import pytest
 import requests
-
 from support import bodies
 from support.admin import rustfs_admin
 from support.clients import error_of, make_client
@@ -226,7 +225,7 @@ def test_a_wrong_or_dropped_store_is_refused(own_server, outside, placed):
     assert read(start_with(own_server, outside), "files", "k") == PART
 
 
-def test_read_through_copies_objects_to_the_buckets_place(source, own_server, outside):
+def test_read_through_copies_objects_to_the_buckets_place(source, own_server, outside):  # noqa: F811
     fill(source, "placed", [("k", SHORT)])
     migrate(source, own_server.start(), "placed", "--no-objects")
     s3 = start_with(own_server, outside, extra=section(source, "placed"))
