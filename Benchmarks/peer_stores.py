@@ -143,6 +143,7 @@ class SeaweedFS(Peer):
     durability = "3 copies of bodies but 1 of metadata, no fsync, not encrypted between nodes"
     # In this version, `fs.configure -fsync` has no effect on S3 PUTs.
     is_durable = False
+    volumes_max = 32
 
     def __init__(self, directory: Path) -> None:
         super().__init__(directory)
@@ -162,17 +163,19 @@ class SeaweedFS(Peer):
         if member:
             http, grpc = self.volumes[member]
             master = "127.0.0.1:{}.{}".format(*self.services["master"])
-            return [*weed, "volume", *flags, f"-port={http}", f"-port.grpc={grpc}", f"-master={master}", "-max=32"]
+            return [*weed, "volume", *flags, f"-port={http}", f"-port.grpc={grpc}", f"-master={master}", f"-max={self.volumes_max}"]
         for name, (http, grpc) in self.services.items():
             flags += [f"-{name}", f"-{name}.port={http}", f"-{name}.port.grpc={grpc}"]
         return [
             *weed, "server", *flags, "-master.telemetry=false", "-master.peers=none", "-master.defaultReplication=002",
-            "-volume.max=32", "-s3.port.iceberg=0", f"-filer.localSocket={data}/filer.sock", f"-s3.localSocket={data}/s3.sock",
+            f"-volume.max={self.volumes_max}", "-s3.port.iceberg=0",
+            f"-filer.localSocket={data}/filer.sock", f"-s3.localSocket={data}/s3.sock",
         ]
 
     def is_ready(self, member: int) -> bool:
         status = fetch(self.services["master"][0], "/dir/status")
-        return status is not None and json.loads(status)["Topology"]["Max"] == 3 * 32 and fetch(self.s3_ports[0], "/status") is not None
+        has_volumes = status is not None and json.loads(status)["Topology"]["Max"] == 3 * self.volumes_max
+        return has_volumes and fetch(self.s3_ports[0], "/status") is not None
 
 
 PEERS: dict[str, type[Peer]] = {"minio": MinIO, "garage": Garage, "seaweedfs": SeaweedFS}

@@ -42,6 +42,39 @@ make_venv() {
     cp "$2" "$1/requirements.txt"
 }
 
+# install_programs DIRECTORY LIST: installs these packages from conda-forge, and does so again when the list has changed.
+install_programs() {
+    cmp -s "$2" "$1/programs.txt" && return 0
+    if ! command -v micromamba >/dev/null; then
+        echo "micromamba is missing. Put it into PATH. It installs what Debian 12 lacks: $(cut -d = -f 1 "$2" | xargs)." >&2
+        return 1
+    fi
+    echo "Installing the programs in $2" >&2
+    rm -rf "$1"
+    micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge --file "$2"
+    cp "$2" "$1/programs.txt"
+}
+
+# Unpacks Debian's Ceph, and the libraries that this machine lacks for it, into .build/ceph. This needs no root. A regular installation
+# would add a user and a sudo rule, and enable the services of Ceph, LVM and smartd.
+install_ceph() (
+    [[ -d .build/ceph ]] && exit 0
+    echo "Unpacking Debian's Ceph into .build/ceph" >&2
+    mkdir -p .build
+    work=$(mktemp -d "$PWD/.build/ceph-XXXXXX")
+    trap 'rm -rf "$work"' EXIT
+    cd "$work" || exit
+    mkdir -p lists/partial cache/archives/partial
+    # Only root could update the system's package lists.
+    apt=(apt-get -qq -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work/cache" -o "APT::Sandbox::User=$(id -un)")
+    ceph_packages=(ceph-base ceph-common ceph-mon ceph-osd radosgw librados2)
+    "${apt[@]}" update
+    "${apt[@]}" install --simulate --no-install-recommends "${ceph_packages[@]}" |
+        sed -n 's/^Inst \(lib[^ ]*\) (.*/\1/p' | xargs "${apt[@]}" download "${ceph_packages[@]}"
+    for file in *.deb; do dpkg-deb --extract "$file" ceph; done
+    mv ceph ..
+)
+
 require_swift() {
     command -v swift >/dev/null && return 0
     echo "Swift 6.3 is missing: install the toolchain for Debian 12 and put its usr/bin into PATH." >&2

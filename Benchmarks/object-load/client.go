@@ -19,7 +19,10 @@ const (
 	signedHeaders = "host;x-amz-content-sha256;x-amz-date"
 )
 
-var methods = map[string]string{"create": "PUT", "put": "PUT", "get": "GET", "list": "GET", "delete": "DELETE"}
+var methods = map[string]string{"create": "PUT", "put": "PUT", "get": "GET", "head": "HEAD", "list": "GET", "delete": "DELETE"}
+
+// headRequest tells the parser that a response has no body.
+var headRequest = &http.Request{Method: "HEAD"}
 
 // client writes to its socket directly, because http.Client would add two goroutines and a copy of each body.
 type client struct {
@@ -94,7 +97,11 @@ func (c *client) send(number uint64) (err error) {
 	if _, err = request.WriteTo(c.connection); err != nil {
 		return err
 	}
-	if response, err = http.ReadResponse(c.reader, nil); err != nil {
+	var asked *http.Request
+	if *kind == "head" {
+		asked = headRequest
+	}
+	if response, err = http.ReadResponse(c.reader, asked); err != nil {
 		return err
 	}
 	if response.StatusCode/100 != 2 {

@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	kind      = flag.String("kind", "", "create (the bucket), put, get, delete, or list (the page that follows a key)")
+	kind      = flag.String("kind", "", "create (the bucket), put, get, head, delete, or list (the page that follows a key)")
 	ports     = flag.String("ports", "", "ports, separated by commas; the clients are spread over them")
 	clients   = flag.Int("clients", 1, "connections, each with one request at a time")
 	bucket    = flag.String("bucket", "bench", "the bucket")

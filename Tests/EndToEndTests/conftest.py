@@ -4,6 +4,7 @@ RUSTFS_BINARY names the server (default: the release build of this checkout). Ev
 directory and asks for port 0; its addresses are read from what it prints.
 """
 
+import contextlib
 import itertools
 import os
 import pathlib
@@ -12,13 +13,30 @@ import tempfile
 
 import pytest
 
+from support import shared_ceph
 from support.clients import make_client
 from support.cluster import Cluster
+from support.outside import OutsideBucket
 from support.server import Server, write_configuration
 
 _names = itertools.count(1)
 # Of servers that are told no other: several run at once.
 os.environ["RUSTFS_GRPC_ADDRESS"] = "127.0.0.1:0"
+CEPH_SOCKET = pytest.StashKey()
+
+
+def pytest_configure(config):
+    if hasattr(config, "workerinput"):
+        config.stash[CEPH_SOCKET] = config.workerinput["ceph_socket"]
+    else:
+        run = contextlib.ExitStack()
+        config.add_cleanup(run.close)
+        config.stash[CEPH_SOCKET] = run.enter_context(shared_ceph.offer())
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node):
+    node.workerinput["ceph_socket"] = node.config.stash[CEPH_SOCKET]
 
 
 @pytest.fixture(scope="session")
@@ -63,6 +81,26 @@ def own_cluster(workspace):
     for each in made:
         each.close()
         shutil.rmtree(each.directory, ignore_errors=True)
+
+
+@pytest.fixture(scope="session")
+def store_address(pytestconfig):
+    """The real outside store: the one that RUSTFS_TEST_STORE names, or else a Ceph that all workers share."""
+    return os.environ.get("RUSTFS_TEST_STORE") or shared_ceph.request(pytestconfig.stash[CEPH_SOCKET])
+
+
+@pytest.fixture(scope="module")
+def make_outside(store_address, workspace):
+    """Makes buckets in the outside store that last as long as the module."""
+    with contextlib.ExitStack() as made:
+        yield lambda name="far", tls=None: made.enter_context(contextlib.closing(OutsideBucket(store_address, workspace, name, tls)))
+
+
+@pytest.fixture
+def outside(store_address, workspace):
+    """A new bucket in the outside store, behind its own fault proxy."""
+    with contextlib.closing(OutsideBucket(store_address, workspace)) as made:
+        yield made
 
 
 @pytest.fixture(scope="session")

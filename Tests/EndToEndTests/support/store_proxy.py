@@ -1,0 +1,154 @@
+"""An HTTP proxy in front of a real outside store. It records requests, and fails on command."""
+
+import collections
+import contextlib
+import http.client
+import http.server
+import socket
+import ssl
+import struct
+import sys
+import threading
+
+from support.cluster import wait_until
+
+Request = collections.namedtuple("Request", "method target headers")
+
+REFUSALS = {
+    "full": (403, "QuotaExceeded"), "throttled": (503, "SlowDown"), "denied": (403, "InvalidAccessKeyId"), "broken": (500, "InternalError"),
+}
+
+
+class Fault:
+    def __init__(self, kind, method, part, times, after, content):
+        assert kind in ("down", "slow", "lost", "cut", *REFUSALS), f"there is no fault named {kind}"
+        self.kind, self.part, self.times, self.after, self.content = kind, part, times, after, content
+        self.method = method or ("PUT" if kind == "full" else None)
+        self.hits = 0
+        self.ended = threading.Event()
+
+    def takes(self, request, content):
+        if self.method not in (None, request.method) or self.part not in request.target or self.hits == self.times:
+            return False
+        if self.content not in content:
+            return False
+        if self.after:
+            self.after -= 1
+            return False
+        self.hits += 1
+        return True
+
+    def wait(self, hits=1, seconds=60):
+        wait_until(lambda: self.hits >= hits, seconds, f"{hits} requests to the store that match {self.method or ''} *{self.part}*")
+
+
+class StoreProxy(http.server.ThreadingHTTPServer):
+    """`store` is a host and a port. `tls` is the paths of a certificate and its key."""
+
+    request_queue_size = 512
+
+    def __init__(self, store, tls=None):
+        super().__init__(("127.0.0.1", 0), Handler)
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*tls)
+            self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        self.store = store
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.requests, self.connections, self.is_closed = [], 0, False
+        self._faults, self._lock = [], threading.Lock()
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    @contextlib.contextmanager
+    def fault(self, kind, method=None, part="", times=None, after=0, content=b""):
+        """Affects requests whose target contains `part` and whose body contains `content`, except the first `after`, at most `times`.
+
+        down   resets the connection, and the store sees nothing
+        slow   holds the request until the block ends, and then forwards it even if the client has gone
+        lost   forwards the request, and resets the connection instead of answering
+        cut    closes the connection halfway through the answer's body; for an upload, it is the same as down
+        The kinds in `REFUSALS` answer with that error. Of nested faults, the innermost wins.
+        """
+        fault = Fault(kind, method, part, times, after, content)
+        with self._lock:
+            self._faults.insert(0, fault)
+        try:
+            yield fault
+        finally:
+            with self._lock:
+                self._faults.remove(fault)
+            fault.ended.set()
+
+    def count(self, method=None, part=""):
+        return sum(method in (None, request.method) and part in request.target for request in list(self.requests))
+
+    def admit(self, request, content):
+        """Records a request, and returns the fault that affects it, if any."""
+        with self._lock:
+            self.requests.append(request)
+            return next((fault for fault in self._faults if fault.takes(request, content)), None)
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+        self.is_closed = True
+
+    def process_request(self, *arguments):
+        self.connections += 1
+        super().process_request(*arguments)
+
+    def shutdown_request(self, request):
+        # The inherited method would send a FIN ahead of a reset.
+        request.close()
+
+    def handle_error(self, *arguments):
+        # Tests kill both clients and the store.
+        if not isinstance(sys.exception(), (OSError, http.client.HTTPException)):
+            super().handle_error(*arguments)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def forward(self):
+        length = int(self.headers.get("Content-Length", 0))
+        # A fault counts its hit only when the whole request is here, so that a test can kill the sender at once.
+        content = self.rfile.read(length)
+        if len(content) < length:
+            return self.reset()
+        headers = {name.lower(): value for name, value in self.headers.items()}
+        fault = self.server.admit(Request(self.command, self.path, headers), content)
+        kind = fault and fault.kind
+        if kind == "down" or (kind == "cut" and content):
+            return self.reset()
+        if kind in REFUSALS:
+            status, code = REFUSALS[kind]
+            return self.answer(status, [("Content-Type", "application/xml")], f"<Error><Code>{code}</Code></Error>".encode())
+        if kind == "slow":
+            fault.ended.wait()
+        if self.server.is_closed:
+            return self.reset()
+        with contextlib.closing(http.client.HTTPConnection(*self.server.store, timeout=120)) as store:
+            store.request(self.command, self.path, content or None, dict(self.headers))
+            reply = store.getresponse()
+            body = reply.read()
+        if kind == "lost" or (kind == "cut" and not body):
+            return self.reset()
+        return self.answer(reply.status, reply.getheaders(), body, is_cut=kind == "cut")
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
+
+    def answer(self, status, headers, body, is_cut=False):
+        self.send_response_only(status)
+        for name, value in ({"content-length": len(body)} | {name.lower(): value for name, value in headers}).items():
+            if name not in ("connection", "transfer-encoding"):
+                self.send_header(name, value)
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body[: len(body) // 2] if is_cut else body)
+        self.close_connection |= is_cut
+
+    def reset(self):
+        self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.close_connection = True
