@@ -383,6 +383,105 @@ paths:
       responses:
         "200": { description: What this request did, content: { application/json: { schema: { $ref: "#/components/schemas/Rewrap" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /stores:
+    get:
+      summary: Get the state of the outside stores, the cache and the moves
+      responses:
+        "200": { description: The state as this node sees it, content: { application/json: { schema: { $ref: "#/components/schemas/Outside" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /stores/{id}/check:
+    post:
+      summary: Test an outside store from this node
+      description: |
+        The node writes, reads, lists and deletes a few objects below `check/`. A failed check also returns 200.
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the outside store., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { description: The steps up to the first failure, content: { application/json: { schema: { $ref: "#/components/schemas/StoreCheck" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /stores/{id}/scrub:
+    post:
+      summary: Look for missing, damaged and stray segments
+      description: |
+        The response comes when the whole store has been listed. The scrub deletes nothing.
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the outside store., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { description: The findings, content: { application/json: { schema: { $ref: "#/components/schemas/Scrub" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /claims:
+    get:
+      summary: List the claims and lineages in all outside stores
+      responses:
+        "200": { description: Those of all clusters that share the stores, content: { application/json: { schema: { $ref: "#/components/schemas/Claims" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /claims/drop:
+    post:
+      summary: Drop a claim in all outside stores
+      description: |
+        The bodies that only this claim keeps will be deleted. The claim of a running cluster is `Refused`.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/ClaimName" } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /lineages/{id}/adopt:
+    post:
+      summary: Take over the bodies of a lineage
+      description: |
+        Those that this cluster does not use are deleted after `keep_days`. It is `Refused` while others claim the lineage.
+      parameters:
+        - { name: id, in: path, required: true, description: 32 hexadecimal digits., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /buckets/{id}/place:
+    get:
+      summary: Get the place of a bucket's new large bodies
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the bucket., schema: { type: string } }
+      responses:
+        "200": { description: The place, content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      summary: Set the place of a bucket's large bodies
+      description: |
+        A store that fails its check is refused with `StoreCheckFailed`. A move continues in the background, and has finished
+        when `moves.pending` is 0 and `moves.buckets` is empty. The request is safe to retry.
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the bucket., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/PlaceChange" } } }
+      responses:
+        "200": { description: The new place, content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /default-place:
+    get:
+      summary: Get the place for buckets that have none of their own
+      responses:
+        "200": { description: The place, content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      summary: Set the place for buckets that have none of their own
+      description: |
+        It works as for a bucket. `move` starts a move for each of those buckets.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/PlaceChange" } } }
+      responses:
+        "200": { description: The new place, content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /iam:
     post:
       summary: Perform an AWS IAM API action
@@ -470,6 +569,7 @@ components:
         bytes_total: { type: integer, minimum: 0, description: "0 until the total is known." }
         id: { type: string, description: Identifies the file's contents. Present once the file is complete. }
         error: { type: string, description: The reason for the failure. }
+        claim: { type: string, description: The claim that keeps the file's bodies in outside stores. Present once the file is complete. }
         bodies_omitted: { type: integer, minimum: 1, description: The number of large bodies omitted from a file written without data. }
         lost_count: { type: integer, minimum: 1, description: The number of objects skipped because of skip_lost. Present once the export is done. }
         lost:
@@ -505,7 +605,7 @@ components:
         bytes_total: { type: integer, minimum: 0, description: "0 if the total is not known." }
         entry: { type: integer, minimum: 1, description: The log entry at which the snapshot's state took effect. Present once the restore is done. }
         lifecycle_paused: { type: boolean, description: Present once the restore is done if the snapshot has lifecycle rules. They stay paused until you resume them. }
-        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, YoungerCluster, BodiesMissing, ObjectLocked, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "The reason for the failure. With UnknownOutcome, the restore may have taken effect or may still do so. With any other code, nothing has changed." }
+        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, YoungerCluster, BodiesMissing, BodiesCollected, OutsideStore, ObjectLocked, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "The reason for the failure. With UnknownOutcome, the restore may have taken effect or may still do so. With any other code, nothing has changed." }
         error: { type: string, description: A human-readable reason for the failure. }
     Buckets:
       type: object
@@ -532,6 +632,7 @@ components:
         default_retention: { $ref: "#/components/schemas/DefaultRetention" }
         encryption: { type: string, enum: [SSE-S3, SSE-KMS], description: "The default encryption." }
         encryption_key: { type: string }
+        place: { type: string, description: "The outside store that gets its new large bodies." }
         quota: { $ref: "#/components/schemas/Quota" }
         account_quota: { $ref: "#/components/schemas/Quota" }
         lifecycle: { $ref: "#/components/schemas/LifecycleBucket" }
@@ -723,6 +824,7 @@ components:
         totals: { $ref: "#/components/schemas/LifecycleTotals" }
         scanned: { type: integer, minimum: 0 }
         locked: { type: integer, minimum: 0, description: "Expired versions that stay because they are locked." }
+        transitions: { type: integer, minimum: 1, description: "Versions that would get another storage class." }
         disabled_rules: { type: integer, minimum: 0, description: "Rules that were left out because they are disabled." }
         next: { type: string }
     LifecycleItem:
@@ -730,7 +832,8 @@ components:
       required: [action, key, bytes, rule]
       additionalProperties: false
       properties:
-        action: { type: string, enum: [delete, add_delete_marker, delete_version, remove_delete_marker, abort_upload] }
+        action: { type: string, enum: [delete, add_delete_marker, delete_version, remove_delete_marker, abort_upload, transition] }
+        storage_class: { type: string, description: "The target of a transition." }
         key: { type: string }
         version_id: { type: string }
         bytes: { type: integer, minimum: 0 }
@@ -779,6 +882,150 @@ components:
         failed: { type: integer }
         problem: { type: string, description: One of the reasons for the failures. }
         next: { type: string }
+    Outside:
+      type: object
+      required: [default_place, in_charge, stores, cache, moves]
+      additionalProperties: false
+      properties:
+        default_place: { type: string, description: "`local` or the name of a store." }
+        lineage: { type: string, description: "Present once a store has been used." }
+        in_charge: { type: boolean, description: "This node moves, deletes and scrubs bodies, and alone reports problems with that work." }
+        stores: { type: array, items: { $ref: "#/components/schemas/OutsideStore" } }
+        cache: { $ref: "#/components/schemas/OutsideCache" }
+        moves: { $ref: "#/components/schemas/Moves" }
+    OutsideStore:
+      type: object
+      required: [name, configured, needed, health, live, reserved, released, claimed, requests, failures, corrupt_reads]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        configured: { type: boolean }
+        needed: { type: boolean, description: "Bodies, places or moves refer to it, so a node does not start without it." }
+        storage_class: { type: string }
+        keep_days: { type: integer, minimum: 0 }
+        health: { type: string, enum: [ok, failing, unknown, not_configured], description: "As this node sees it. It is unknown until the first request has ended." }
+        problem: { type: string }
+        live: { $ref: "#/components/schemas/Copies" }
+        reserved: { $ref: "#/components/schemas/Copies" }
+        released: { $ref: "#/components/schemas/Copies" }
+        claimed: { $ref: "#/components/schemas/Copies" }
+        requests: { type: integer, minimum: 0, description: "Since this node started, like failures and corrupt_reads." }
+        failures: { type: integer, minimum: 0 }
+        corrupt_reads: { type: integer, minimum: 0 }
+        latency_microseconds: { type: integer, minimum: 0, description: "A moving average of the time until a GET is answered." }
+        collector_problem: { type: string }
+        collector_waiting: { type: string, description: "Why deletion is delayed although nothing has failed." }
+        scrub: { $ref: "#/components/schemas/Scrub" }
+    Copies:
+      type: object
+      description: Live copies are in use, reserved ones are being written, and released ones await deletion, unless they are claimed.
+      required: [copies, bytes]
+      additionalProperties: false
+      properties:
+        copies: { type: integer, minimum: 0 }
+        bytes: { type: integer, minimum: 0, description: "Unfinished copies count as 0." }
+    OutsideCache:
+      type: object
+      required: [capacity_bytes, bytes, hits, misses]
+      additionalProperties: false
+      properties:
+        capacity_bytes: { type: integer, minimum: 0 }
+        bytes: { type: integer, minimum: 0 }
+        hits: { type: integer, minimum: 0, description: "In blocks of 128 KiB, like misses." }
+        misses: { type: integer, minimum: 0 }
+    Moves:
+      type: object
+      required: [pending, pending_bytes, buckets]
+      additionalProperties: false
+      properties:
+        pending: { type: integer, minimum: 0, description: "Queued bodies of all buckets. In a Place, only those on their way to that place." }
+        pending_bytes: { type: integer, minimum: 0 }
+        buckets: { type: array, items: { type: string }, description: "Up to 20 buckets whose bodies are still being queued." }
+        problem: { type: string }
+    Place:
+      type: object
+      required: [place, effective, moves]
+      additionalProperties: false
+      properties:
+        bucket: { type: string }
+        place: { type: string, description: "`local`, `default` or the name of a store." }
+        effective: { type: string, description: "The same, with `default` resolved." }
+        moves: { $ref: "#/components/schemas/Moves" }
+    PlaceChange:
+      type: object
+      required: [in]
+      additionalProperties: false
+      properties:
+        in: { type: string, description: "`local`, the name of a store, or for a bucket `default`." }
+        move: { type: boolean, description: "Also move all existing bodies, whatever their storage class." }
+    StoreCheck:
+      type: object
+      required: [store, ok, steps]
+      additionalProperties: false
+      properties:
+        store: { type: string }
+        ok: { type: boolean, description: "No step has failed." }
+        steps: { type: array, items: { $ref: "#/components/schemas/StoreCheckStep" } }
+    StoreCheckStep:
+      type: object
+      required: [name, outcome, detail]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        outcome: { type: string, enum: [passed, warning, failed] }
+        detail: { type: string }
+    Scrub:
+      type: object
+      required: [store, finished, copies, missing, damaged, stray, findings]
+      additionalProperties: false
+      properties:
+        store: { type: string }
+        finished: { type: string }
+        copies: { type: integer, minimum: 0, description: "The live copies that were checked." }
+        missing: { type: integer, minimum: 0, description: "In segments, like damaged and stray." }
+        damaged: { type: integer, minimum: 0 }
+        stray: { type: integer, minimum: 0 }
+        findings: { type: array, items: { $ref: "#/components/schemas/ScrubFinding" }, description: "Up to 1,000 of each kind. Empty in the cluster status." }
+    ScrubFinding:
+      type: object
+      required: [kind, key]
+      additionalProperties: false
+      properties:
+        kind: { type: string, enum: [missing, damaged, stray] }
+        key: { type: string, description: "The segment's key below the store's prefix." }
+        object: { type: string, description: "As bucket/key, if it is known." }
+    Claims:
+      type: object
+      required: [lineages, claims]
+      additionalProperties: false
+      properties:
+        lineage: { type: string, description: "This cluster's own." }
+        lineages: { type: array, items: { $ref: "#/components/schemas/Lineage" } }
+        claims: { type: array, items: { $ref: "#/components/schemas/Claim" } }
+    Lineage:
+      type: object
+      required: [lineage, store, role]
+      additionalProperties: false
+      properties:
+        lineage: { type: string }
+        store: { type: string }
+        role: { type: string, enum: [own, inherited, adopted, foreign, abandoned], description: "An abandoned lineage has bodies but no owner." }
+    Claim:
+      type: object
+      required: [name, store, lineage, index, accepted]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        store: { type: string }
+        lineage: { type: string }
+        index: { type: integer, minimum: 0, description: "The log index of the claimed state, or 0 for the owner of the lineage." }
+        accepted: { type: boolean, description: "False if its backup or restore has not finished taking it." }
+    ClaimName:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: { type: string }
     RewindRequest:
       type: object
       required: [bucket, to]
@@ -886,9 +1133,11 @@ components:
             - NoLeader
             - NoSuchAccount
             - NoSuchBucket
+            - NoSuchClaim
             - NoSuchLease
             - NoSuchLifecycleRule
             - NoSuchNode
+            - NoSuchStore
             - NodeStopped
             - NodeUnreachable
             - NotEmpty
@@ -901,6 +1150,7 @@ components:
             - SlowDown
             - SnapshotFailed
             - StorageFull
+            - StoreCheckFailed
             - TooManyMembers
             - Unauthorized
             - UnknownHost
@@ -1010,6 +1260,7 @@ components:
         snapshot_export: { $ref: "#/components/schemas/SnapshotExport" }
         restore: { $ref: "#/components/schemas/Restore" }
         lifecycle: { $ref: "#/components/schemas/Lifecycle" }
+        outside: { $ref: "#/components/schemas/Outside" }
         coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
         program_version: { type: string, description: The version and commit of the responding node. }

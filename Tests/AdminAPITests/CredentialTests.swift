@@ -19,7 +19,10 @@ struct CredentialTests {
         (.POST, "/lifecycle/resume", "{}"), (.POST, "/lifecycle/confirm-clock", "{}"), (.POST, "/lifecycle/preview", "{}"),
         (.GET, "/encryption", nil), (.GET, "/encryption/usage", nil), (.POST, "/encryption/rewrap", "{}"),
         (.GET, "/leases", nil), (.GET, "/leases/3", nil), (.DELETE, "/leases/3", nil), (.GET, "/released", nil),
-        (.POST, "/released/discard", "{}"),
+        (.POST, "/released/discard", "{}"), (.GET, "/stores", nil), (.POST, "/stores/s/check", "{}"),
+        (.POST, "/stores/s/scrub", "{}"), (.GET, "/claims", nil), (.POST, "/claims/drop", "{}"),
+        (.POST, "/lineages/3/adopt", "{}"), (.GET, "/buckets/b/place", nil), (.POST, "/buckets/b/place", "{}"),
+        (.GET, "/default-place", nil), (.POST, "/default-place", "{}"),
     ]
 
     @Test("No operation is carried out for nobody, and each try is in the log", arguments: operations)

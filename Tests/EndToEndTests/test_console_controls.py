@@ -1,4 +1,4 @@
-"""The console's bucket list, its forms for lifecycle, object lock, encryption and quotas, and disabled users, on one node."""
+"""The console's bucket list, its forms for lifecycle, object lock, encryption, quotas and outside stores, and disabled users, on one node."""
 
 # Fixtures are imported, and then named as parameters.
 # ruff: noqa: F811
@@ -11,15 +11,22 @@ import pytest
 from botocore.exceptions import ClientError
 from playwright.sync_api import expect
 from support.clients import REGION, make_client, make_user
+from support.outside import stores_section
 from support.rpc import Store
 from support.server import USERS, Server, write_configuration
 from test_console import browser, console  # noqa: F401
 
 
 @pytest.fixture(scope="module")
-def node(workspace):
+def far(make_outside):
+    return make_outside()
+
+
+@pytest.fixture(scope="module")
+def node(workspace, far):
+    stores = stores_section(far.settings(storage_class="GLACIER"))
     server = Server(
-        workspace / "console-controls", configuration=write_configuration(workspace / "console-controls.yaml"),
+        workspace / "console-controls", configuration=write_configuration(workspace / "console-controls.yaml", stores),
         environment={"RUSTFS_ALLOW_SSE_C_WITHOUT_TLS": "true"})
     yield server.start()
     server.kill()
@@ -87,6 +94,50 @@ def test_editing_a_lifecycle_rule_keeps_the_rest(console, node, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k")
     console.follow("Objects", "k")
     console.sees("05:30:00, by the rule “all of it”")
+
+
+def test_transitions_survive_the_editor_and_never_become_expirations(console, node, s3, bucket):
+    rule = {
+        "ID": "cool", "Status": "Disabled", "Filter": {"Prefix": "logs/"}, "Transitions": [{"Days": 0, "StorageClass": "GLACIER"}],
+        "NoncurrentVersionTransitions": [{"NoncurrentDays": 3, "NewerNoncurrentVersions": 2, "StorageClass": "GLACIER"}]}
+    s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
+    console.sign_in(node, page=f"settings?bucket={bucket}")
+    console.sees("Moves old versions to GLACIER after 3 days, except the newest 2.", console.row("cool"))
+    console.press("Edit", console.row("cool"))
+    console.inspect("lifecycle-transitions")
+    console.answer("Save", {"State": "Enabled"})
+    rule["Status"] = "Enabled"
+    assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [rule]
+
+    console.press("Edit", console.row("cool"))
+    current = console.dialog.get_by_role("group", name="Current objects")
+    console.press("Remove transition", current)
+    console.press("Add transition", current)
+    console.fill(current, {"Or move from (UTC)": "2099-01-01", "To storage class": "GLACIER"})
+    console.answer("Save")
+    rule["Transitions"] = [{"Date": datetime.datetime(2099, 1, 1, tzinfo=datetime.UTC), "StorageClass": "GLACIER"}]
+    assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [rule]
+
+
+def test_a_bucket_moves_to_an_outside_store_whose_loss_is_shown(console, node, s3, bucket, far):
+    s3.put_object(Bucket=bucket, Key="large", Body=bytes(200_000))
+    console.sign_in(node, page=f"settings?bucket={bucket}")
+    console.fill(console.card("Place"), {"Objects larger than 128 KiB go to": "far", "Also move all existing objects": True})
+    console.press("Save", console.card("Place"))
+    console.is_told("Place saved.")
+    console.follow("Operations", "Outside stores")
+    console.sees("200 kB", console.card("Stores"))
+    console.press("Check far")
+    console.sees("passed", console.row("marker"))
+    console.answer("Close")
+    for key in far.segments():
+        far.delete(key)
+    console.press("Scrub far")
+    console.answer("Close")
+    console.sees(f"{bucket}/large", console.card("Findings in far"))
+    console.inspect("outside-stores")
+    console.follow("Overview")
+    console.sees("The outside store far has lost data")
 
 
 def test_lifecycle_is_paused_and_resumed(console, node, s3, bucket):

@@ -11,6 +11,7 @@ import yaml
 
 from support.admin import ask
 from support.cluster import ROOT, Cluster, free_ports, wait_until
+from support.outside import place, stores_section
 from support.rpc import Store
 
 RULES = ROOT / "ops" / "prometheus" / "rules.yaml"
@@ -19,12 +20,14 @@ BUCKET = "watched"
 
 
 @pytest.fixture(scope="module")
-def cluster(workspace):
+def cluster(workspace, make_outside):
     webhook = "notifications:\n  webhooks:\n    - {name: nobody, url: 'http://127.0.0.1:9/'}\n"
-    instance = Cluster(workspace / "monitored", extra=webhook).start()
+    instance = Cluster(workspace / "monitored", extra=webhook + stores_section(make_outside())).start()
     client = instance.nodes[0].client()
     assert client.request("PUT", f"/{BUCKET}").status == 200
     assert ask(instance.wait_for_leader(), "POST", "/quotas", {"bucket": BUCKET, "max_bytes": 1 << 30, "max_objects": 1000})[0] == 200
+    assert client.request("PUT", "/placed").status == 200
+    place(instance.nodes[0], "placed", "far")
     store = Store(instance.nodes[0].grpc_address)
     for description in (b"released", b"current"):
         store.PutObject(object={"bucket": BUCKET, "key": "far"}, external={"description": description, "size": 1, "etag": "ab" * 16})

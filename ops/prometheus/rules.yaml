@@ -270,3 +270,90 @@ groups:
           description: >-
             No program has acknowledged them, so the external store may be leaking space.
             See docs/operations/monitor.md#released-bodies-are-not-acknowledged
+
+      - alert: MetadataOutsideStoreDown
+        expr: rustfs_metadata_outside_up{job="rustfs-metadata"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot use the outside store {{ $labels.store }}"
+          description: >-
+            Requests for its large objects fail. `rustfs-admin store list` names the cause.
+            See docs/operations/outside-store.md#a-store-is-failing
+
+      - alert: MetadataOutsideStoreErrors
+        expr: >-
+          rate(rustfs_metadata_outside_failures_total{job="rustfs-metadata"}[10m])
+          > 0.05 * rate(rustfs_metadata_outside_requests_total{job="rustfs-metadata"}[10m])
+          unless max_over_time(rustfs_metadata_outside_up{job="rustfs-metadata"}[2m]) == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Over 5% of the requests from {{ $labels.instance }} to the outside store {{ $labels.store }} fail"
+          description: >-
+            Retries do not help. The node's log has the cause.
+            See docs/operations/outside-store.md#a-store-is-failing
+
+      - alert: MetadataOutsideStoreSlow
+        expr: >-
+          histogram_quantile(0.9, sum by (job, store, le)
+          (rate(rustfs_metadata_outside_request_duration_seconds_bucket{job="rustfs-metadata", operation="get"}[5m]))) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The outside store {{ $labels.store }} is slow"
+          description: >-
+            A tenth of the reads wait more than a second for their first byte.
+            See docs/operations/outside-store.md#a-store-is-failing
+
+      - alert: MetadataOutsideDataLost
+        expr: >-
+          max by (job, store) (rustfs_metadata_outside_scrub_segments{job="rustfs-metadata", finding=~"missing|damaged"}) > 0
+          or max by (job, store) (increase(rustfs_metadata_outside_corrupt_reads_total{job="rustfs-metadata"}[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The outside store {{ $labels.store }} has missing or damaged segments"
+          description: >-
+            Some objects cannot be read. `rustfs-admin store scrub` lists them.
+            See docs/operations/outside-store.md#segments-are-missing-or-damaged
+
+      - alert: MetadataOutsideMovesStalled
+        expr: >-
+          max by (job) (rustfs_metadata_outside_moves_failing{job="rustfs-metadata"}) > 0
+          or (max by (job) (rustfs_metadata_outside_moves_pending{job="rustfs-metadata"}) > 0
+            unless sum by (job) (increase(rustfs_metadata_outside_moved_total{job="rustfs-metadata"}[30m])) > 0)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some bodies are not moving"
+          description: >-
+            They stay where they are. `rustfs-admin store list` on the leader names the cause.
+            See docs/operations/outside-store.md#a-move-does-not-finish
+
+      - alert: MetadataOutsideCollectionFailing
+        expr: >-
+          max by (job, store) (rustfs_metadata_outside_collection_failing{job="rustfs-metadata"}) == 1
+          unless max by (job, store) (rustfs_metadata_outside_collection_stopped{job="rustfs-metadata"}) == 1
+        for: 3h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Deleted bodies are not being removed from {{ $labels.store }}"
+          description: >-
+            `rustfs-admin store list` on the leader names the cause.
+            See docs/operations/outside-store.md#space-is-not-freed
+
+      - alert: MetadataOutsideLineageConflict
+        expr: max by (job, store) (rustfs_metadata_outside_collection_stopped{job="rustfs-metadata"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "Another history of this cluster has used the outside store {{ $labels.store }}"
+          description: >-
+            A data directory was cloned or rolled back, so deletion has stopped.
+            See docs/operations/outside-store.md#a-data-directory-was-cloned-or-rolled-back

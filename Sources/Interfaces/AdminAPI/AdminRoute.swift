@@ -5,7 +5,7 @@ import ReplicaCore
 /// One authenticated operation of the administration interface: a file in `Operations` for each.
 package struct AdminRoute: Sendable {
     package let method: HTTPMethod
-    /// With `{id}` where the id of a node or a lease, or the name of a bucket, stands.
+    /// With `{id}` where the id of a node, a lease or a lineage, or the name of a bucket or an outside store, stands.
     package let path: String
     /// What the audit calls it.
     let action: String
@@ -42,6 +42,8 @@ package struct AdminRoute: Sendable {
         .createSnapshot, .restore, .restoreSnapshot, .rewindBucket, .access, .verifyByGet, .listBuckets, .bucketInfo,
         .listQuotas, .setQuota, .lifecycle, .pauseLifecycle, .resumeLifecycle, .confirmClock, .previewLifecycle,
         .encryptionStatus, .keyUsage, .rewrapKeys, .listLeases, .leaseInfo, .revokeLease, .listReleased, .discardReleased,
+        .listStores, .checkStore, .scrubStore, .listClaims, .dropClaim, .adoptLineage, .bucketPlace, .placeBucket,
+        .defaultPlace, .placeByDefault,
     ]
 
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.

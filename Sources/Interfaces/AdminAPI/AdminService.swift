@@ -92,7 +92,7 @@ package struct AdminService: HTTPRequestHandler {
             let summary = await controls?.summary()
             var status = await cluster.clusterStatus()
             (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
-            status.coordination = summary?.coordination
+            (status.coordination, status.outside) = (summary?.coordination, summary?.outside)
             status.snapshotExport = snapshots?.export
             status.restore = snapshots?.restore
             status.programVersion = version

@@ -1,11 +1,12 @@
 package import AdminDocuments
 
 package typealias ControlSummary = (
-    lifecycle: LifecycleDocument, quotasNearLimit: [QuotaDocument], coordination: CoordinationDocument
+    lifecycle: LifecycleDocument, quotasNearLimit: [QuotaDocument], coordination: CoordinationDocument,
+    outside: OutsideDocument?
 )
 
 /// The settings of buckets, quotas, lifecycle, leases and released bodies, in all accounts.
-package protocol ControlAdministration: Sendable {
+package protocol ControlAdministration: OutsideAdministration {
     func buckets(after name: String) async throws(AdminError) -> BucketListDocument
     func bucket(_ name: String) async throws(AdminError) -> BucketDocument
     func quotas() async throws(AdminError) -> QuotaListDocument

@@ -36,6 +36,7 @@ package struct BucketDocument: Codable, Sendable {
     package var defaultRetention: Retention?
     package var encryption: String?
     package var encryptionKey: String?
+    package var place: String?
     package var quota: QuotaDocument?
     package var accountQuota: QuotaDocument?
     package var lifecycle: LifecycleDocument.Bucket?

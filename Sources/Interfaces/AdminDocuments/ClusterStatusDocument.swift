@@ -165,6 +165,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var lifecycle: LifecycleDocument?
     package var quotasNearLimit: [QuotaDocument]?
     package var coordination: CoordinationDocument?
+    package var outside: OutsideDocument?
 
     package init(
         clusterId: String?, nodeId: UInt64, state: String, reason: String?, leaderId: UInt64?, term: UInt64,

@@ -77,6 +77,9 @@ static const console_page pages[] = {
     {"policies.js", (const unsigned char[]){
 #embed "pages/policies.js"
     , 0}},
+    {"stores.js", (const unsigned char[]){
+#embed "pages/stores.js"
+    , 0}},
     {"style.css", (const unsigned char[]){
 #embed "pages/style.css"
     , 0}},

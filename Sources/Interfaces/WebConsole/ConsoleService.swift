@@ -122,6 +122,11 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             try await authorize(.administerCluster, request)
             guard let controls = settings.controls else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await controls.lifecycle()))
+        case (.GET, "api/stores"):
+            // The page polls this, which through `api/admin` would fill the audit trail.
+            try await authorize(.administerCluster, request)
+            guard let controls = settings.controls else { throw .noSuchPage }
+            return .respond(HTTPResponse(json: try await controls.stores()))
         case (.GET, "api/overview"):
             let viewer = try await authorize(.viewCluster, request)
             let summary = await settings.controls?.summary()
@@ -129,7 +134,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
                 reservedBytes: settings.reservedByteCount, masterKeyMissing: authority.iam.isMasterKeyMissing,
                 bodiesHeld: settings.heldBodyCount(), time: now,
-                history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle,
+                history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle, outside: summary?.outside,
                 quotasNearLimit: allows(.administerCluster, to: viewer, in: request) ? summary?.quotasNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
         case (.GET, "api/audit"):
@@ -198,6 +203,7 @@ private struct Overview: Encodable {
     var time: Int
     var history: [RequestHistory.Point]
     var lifecycle: LifecycleDocument?
+    var outside: OutsideDocument?
     /// Only for administrators, because it has figures of every account's buckets.
     var quotasNearLimit: [QuotaDocument]?
 }

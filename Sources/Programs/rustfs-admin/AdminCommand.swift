@@ -21,11 +21,12 @@ extension AdminCommand {
     func seconds(otherwise: Int = 60) -> Int { connection.timeout ?? otherwise }
 
     /// The answer to a GET, or to a POST if there is a body.
-    func document<Document: Decodable>(_ client: AdminClient, _ path: String, posting body: [UInt8]? = nil)
-        async throws(AdminFailure) -> Document
-    {
-        try AdminClient.decode(
-            Document.self, try await client.ask(body == nil ? .GET : .POST, path, body: body, seconds: seconds()))
+    func document<Document: Decodable>(
+        _ client: AdminClient, _ path: String, posting body: [UInt8]? = nil, secondsDefault: Int = 60
+    ) async throws(AdminFailure) -> Document {
+        let answer = try await client.ask(
+            body == nil ? .GET : .POST, path, body: body, seconds: seconds(otherwise: secondsDefault))
+        return try AdminClient.decode(Document.self, answer)
     }
 
     /// Has a command carried out. - Parameter sentence: what a person is told when it is done.

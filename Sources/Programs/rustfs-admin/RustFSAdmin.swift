@@ -18,8 +18,8 @@ struct RustFSAdmin: AsyncParsableCommand {
         version: Version.ofBuild,
         subcommands: [
             MetadataCommands.self, BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
-            LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self, KeyCommands.self,
-            PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
+            StoreCommands.self, LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self,
+            KeyCommands.self, PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
         ]
     )
 

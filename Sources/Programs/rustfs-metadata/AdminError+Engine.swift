@@ -11,9 +11,16 @@ extension AdminError {
         let told = S3Error(error)
         if error.isOutcomeUnknown {
             self.init(.gatewayTimeout, AdminErrorDocument.unknownOutcome, "\(told.message) \(advice)")
+        } else if error.code == .outsideStore {
+            // Unlike a client, an operator is told the store's address and its answer.
+            self.init(told.httpStatus, told.code, error.sentence)
         } else {
             self.init(told.httpStatus, told.code, told.message)
         }
         cause = told.cause
     }
+}
+
+extension EngineError {
+    var sentence: String { "\(detail.prefix(1).uppercased())\(detail.dropFirst())\(detail.last == "." ? "" : ".")" }
 }

@@ -87,6 +87,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         self.keys = keys
         keyUpkeep = Task { await keys.run() }
         metrics.registerKeys(keys)
+        metrics.registerOutsideStores(coordinator)
         s3Handler = S3Service(
             engine: front(keys), configuration: service,
             hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger)

@@ -42,14 +42,18 @@ struct ConnectionLimits {
     init(budgeting configuration: ServerConfiguration, _ logger: Logger) {
         let (limit, wanted) = (DescriptorLimit.soft, configuration.s3.limits.connectionCountMax)
         let administration = DescriptorBudget.Listener(connectionCountMax: Self.adminCountMax, weight: 1)
+        // A request has a connection to an outside store for its current segment, and often one for the next.
+        let outsideCount = configuration.stores.isEmpty ? 0 : 2
         var listeners = [
             DescriptorBudget.Listener(
-                connectionCountMax: wanted, weight: 8, upstreamCount: configuration.readThrough == nil ? 0 : 1),
+                connectionCountMax: wanted, weight: 8, upstreamCount: outsideCount + (configuration.readThrough == nil ? 0 : 1)),
             administration,
         ]
         if configuration.console.isEnabled, configuration.console.address != nil { listeners.append(administration) }
         let hasGRPC = configuration.grpc.address != nil
-        if hasGRPC { listeners.append(DescriptorBudget.Listener(connectionCountMax: wanted, weight: 2)) }
+        if hasGRPC {
+            listeners.append(DescriptorBudget.Listener(connectionCountMax: wanted, weight: 2, upstreamCount: outsideCount))
+        }
         let budget = DescriptorBudget(limit: limit, coreCount: System.coreCount, listeners: listeners)
         s3 = budget.connectionCounts[0]
         admin = budget.connectionCounts[1]

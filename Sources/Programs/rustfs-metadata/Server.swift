@@ -18,6 +18,7 @@ import ReplicaCore
 import Replication
 import RustFSMetadata
 import S3API
+import S3Requests
 import ServerSettings
 import ServiceLifecycle
 import Synchronization
@@ -187,6 +188,7 @@ private struct Node: Service {
                 await bootstrap.run()
             }
             let keyWatch = Task { await MasterSecrets.watch(backend.s3Handler.iam, of: backend.engine, server.metrics, logger) }
+            let storeWatch = Task { await backend.engine.reportMissingStores() }
             let retention = Task {
                 await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
             }
@@ -199,7 +201,9 @@ private struct Node: Service {
             ) { backend.engine.isInCharge }
             let notification = Task { await notifier.run(EventTargets(configuration).all) }
             defer {
-                for task in [sampling, retention, expiry, coordination, notification, creation, keyWatch, renewal, watch] {
+                for task in [
+                    sampling, retention, expiry, coordination, notification, creation, keyWatch, storeWatch, renewal, watch,
+                ] {
                     task.cancel()
                 }
             }

@@ -7,6 +7,7 @@ struct OwnHealth: Sendable {
     var recordedAddressAtStart: [UInt8] = []
     var configuredAddress: [UInt8] = []
     var isMasterKeyMissing = false
+    var isOutsideStoreMissing = false
     /// A leader has referred to entries that this node had acknowledged, and does not have.
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
@@ -48,6 +49,7 @@ extension LocalNode {
                 found.insert(.behind)
             }
             if peers.own.isMasterKeyMissing { found.insert(.masterKeyMissing) }
+            if peers.own.isOutsideStoreMissing { found.insert(.outsideStoreMissing) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {
@@ -104,6 +106,7 @@ extension LocalNode {
         switch observation {
         case .ownAddress(let address): if address.count <= Member.addressByteCountMax { peers.own.configuredAddress = address }
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
+        case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
         case .noConnection(let node): searchAddress(of: node)
         }
     }

@@ -14,6 +14,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     case storeDamaged = 9
     case cloned = 10
     case rolledBack = 11
+    case outsideStoreMissing = 12
 
     /// For documents, labels of metrics, and the log.
     package var name: String {
@@ -30,6 +31,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .storeDamaged: "store_damaged"
         case .cloned: "cloned"
         case .rolledBack: "rolled_back"
+        case .outsideStoreMissing: "outside_store_missing"
         }
     }
 
@@ -50,6 +52,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .storeDamaged: "Its stored metadata is damaged. Its log has the details."
         case .cloned: "Two processes are running with copies of its data directory. Stop the copy."
         case .rolledBack: "It was started from an older copy of its data and has lost writes that it acknowledged. Replace it."
+        case .outsideStoreMissing: "Its configuration lacks an outside store that is in use. Add the store and restart it."
         }
     }
 
@@ -84,6 +87,8 @@ package enum HealthObservation: Hashable, Sendable {
     case ownAddress([UInt8])
     /// Whether the state has secret keys that no master key of this node opens.
     case masterKey(isMissing: Bool)
+    /// Whether the state needs an outside store that this node's configuration lacks.
+    case outsideStore(isMissing: Bool)
     /// A message to the node was dropped because no connection to it is open.
     case noConnection(NodeID)
 }

@@ -116,6 +116,8 @@ extension RaftNode {
     /// Tells the node whether users are refused for want of the master key, which only the layers above it can know.
     package func report(isMasterKeyMissing: Bool) { post(.event(.observed(.masterKey(isMissing: isMasterKeyMissing)))) }
 
+    package func report(lacksOutsideStore: Bool) { post(.event(.observed(.outsideStore(isMissing: lacksOutsideStore)))) }
+
     private var closedStatus: RaftNodeStatus {
         RaftNodeStatus(
             node: identity.node.rawValue, cluster: nil, state: .stopped, obstacle: "the node is closed", role: .none,

@@ -11,6 +11,7 @@ import {cluster} from "./overview.js";
 import {quotas} from "./quotas.js";
 import {settings} from "./settings.js";
 import {signIn} from "./sign-in.js";
+import {stores} from "./stores.js";
 import {button, failure, fill, h, reload, row, tabs} from "./ui.js";
 
 /** The first page of a section is where its tab leads. */
@@ -18,7 +19,7 @@ const sections = [
   {title: "Overview", pages: {cluster}, needs: "may_view"},
   {title: "Buckets", pages: {buckets, folder, object, settings}},
   {title: "Access", pages: {users, user, groups, group, policies, policy, rights: keyRights}},
-  {title: "Operations", pages: {members, snapshots, lifecycle, quotas, leases, released, audit}, needs: "may_administer"},
+  {title: "Operations", pages: {members, snapshots, stores, lifecycle, quotas, leases, released, audit}, needs: "may_administer"},
 ];
 const firstPage = section => Object.keys(section.pages)[0];
 const main = document.querySelector("main");

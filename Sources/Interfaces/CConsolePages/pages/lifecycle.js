@@ -57,7 +57,7 @@ export const lifecycleCard = bucket => editingCard("Lifecycle", async saved => {
     ];
   });
   return [
-    h("p.quiet", "Rules delete old objects, old versions and unfinished uploads. With versioning, an expired object is kept as an old version."),
+    h("p.quiet", "Rules delete old objects, old versions and unfinished uploads, or move objects to an outside store. With versioning, an expired object is kept as an old version."),
     table(["Rule.name", "Applies to.name", "What it does.name", "[Actions]"], rows, "No rules."),
     row(button("Add rule", () => edit("Add a rule", rules.length, {}))),
   ];

@@ -48,6 +48,7 @@ async function describe(what, at) {
   return {size, isExternal, facts: {
     Size: bytes(size), Type: header("Content-Type"), Encoding: header("Content-Encoding"), Modified: time(header("Last-Modified")),
     ETag: header("ETag"), Version: header("x-amz-version-id"), Revision: header("x-rustfs-revision"),
+    "Storage class": header("x-amz-storage-class"),
     Data: isExternal && "In an external store", Encryption: !isExternal && encryptionInWords(header),
     Expires: expiry && `${time(expiry)}, by the rule “${decodeURIComponent(rule)}”`, ...Object.fromEntries(own.map(name => [name, header(name)])),
   }};

@@ -3,7 +3,7 @@ import {admin, api, overview} from "./api.js";
 import {ask, button, bytes, card, code, counted, dangerButton, every, failure, field, fill, form, h, note, reload, row, table, tabs, tell, time, update} from "./ui.js";
 
 const pages = [
-  ["Members", "members"], ["Snapshots", "snapshots"], ["Lifecycle", "lifecycle"], ["Quotas", "quotas"], ["Leases", "leases"],
+  ["Members", "members"], ["Snapshots", "snapshots"], ["Outside stores", "stores"], ["Lifecycle", "lifecycle"], ["Quotas", "quotas"], ["Leases", "leases"],
   ["Released bodies", "released"], ["Audit trail", "audit"],
 ];
 export const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];

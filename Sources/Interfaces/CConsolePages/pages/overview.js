@@ -3,6 +3,7 @@ import {overview, session} from "./api.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {quotaProblems} from "./quotas.js";
+import {storeProblems} from "./stores.js";
 import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
 
 const perSecond = value => `${number(value)}/s`;
@@ -19,7 +20,7 @@ export async function cluster(_, signal) {
   async function look() {
     const state = await overview(history.at(-1)?.time ?? 0);
     history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
-    const found = [...problems(state, history), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit)];
+    const found = [...problems(state, history), ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit)];
     update(health, found.length ? found : allIsWell(state.node.cluster));
     update(picture, nodes(state));
     update(plots, charts.map(each => chart(...each, history)));

@@ -10,6 +10,7 @@ import {lifecycleCard} from "./lifecycle.js";
 import {bucketLockCard} from "./lock.js";
 import {checkBucketPolicy, policyEditor} from "./policies.js";
 import {quotaCard} from "./quotas.js";
+import {placeCard} from "./stores.js";
 import {button, card, code, dangerButton, field, fill, form, go, h, later, pagedTable, row, tell, time} from "./ui.js";
 
 const joined = (node, name) => all(node, name).map(each => each.textContent).join(" ");
@@ -67,7 +68,7 @@ const forms = [encryption, tags, cors, notifications];
 
 export const settings = ({bucket}) => [
   bucketHead(bucket, "", "Settings"), settingCard(versioning, {bucket}), lifecycleCard(bucket), bucketLockCard(bucket), quotaCard(bucket),
-  forms.map(setting => settingCard(setting, {bucket})),
+  placeCard(bucket), forms.map(setting => settingCard(setting, {bucket})),
   card("Policy", null, later(() => policy(bucket))), card("Unfinished uploads", null, later(() => unfinished(bucket))),
   row(dangerButton(
     "Delete bucket", `Delete ${bucket}`, "The bucket must be empty, including old versions. Its settings are deleted with it.", () => s3("DELETE", {bucket}), () => go("buckets"))),

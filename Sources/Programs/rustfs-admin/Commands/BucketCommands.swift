@@ -3,8 +3,8 @@ import ArgumentParser
 
 struct BucketCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bucket", abstract: "Inspect and rewind the buckets of all accounts.",
-        subcommands: [List.self, Info.self, RewindBucket.self])
+        commandName: "bucket", abstract: "Inspect, place and rewind the buckets of all accounts.",
+        subcommands: [List.self, Info.self, RewindBucket.self, PlaceBucket.self])
 
     struct List: AdminCommand {
         static let configuration = CommandConfiguration(abstract: "List all buckets with their sizes and settings.")
@@ -57,6 +57,7 @@ extension BucketDocument {
         if objectLock { words.append("object lock") }
         if let encryption { words.append(encryption) }
         if lifecycle != nil { words.append("lifecycle") }
+        if let place { words.append("in \(place)") }
         return words
     }
 
@@ -70,6 +71,7 @@ extension BucketDocument {
         table.add(["Size", Amount.bytes(bytes)])
         table.add(["Objects", "\(objects)"])
         table.add(["Versions", "\(versions)"])
+        table.add(["Place", place ?? PlaceDocument.local])
         table.add(["Quota", quota?.use ?? "none"])
         table.add(["Account quota", accountQuota?.use ?? "none"])
         table.add(["Public", self.public ? "yes" : "no"])

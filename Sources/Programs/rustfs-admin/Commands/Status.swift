@@ -46,6 +46,7 @@ struct Status: AdminCommand {
             "",
             "Large objects of node \(status.nodeId): \(bodies.missing) missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned, \(bodies.repaired) repaired (\(Amount.bytes(bodies.repairedBytes))), \(bodies.damagedBlocks) blocks damaged, \(bodies.repairedBlocks) of them repaired",
         ]
+        if let outside = status.outside { lines += [""] + outside.lines }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines
         }

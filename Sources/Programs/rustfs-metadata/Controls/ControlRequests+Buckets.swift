@@ -35,6 +35,7 @@ extension ControlRequests {
             created: ISODate.text(milliseconds: record.createdMilliseconds), versioning: "\(record.versioning)")
         let (usage, documents) = (try reader.usage(of: record), try reader.documents(of: record))
         (bucket.bytes, bucket.objects, bucket.versions) = (usage.byteCount, usage.objectCount, usage.versionCount)
+        bucket.place = try reader.place(of: record).store
         bucket.objectLock = record.controls.hasLock
         bucket.defaultRetention = record.controls.defaultRetention.map {
             BucketDocument.Retention(mode: $0.mode.name, count: $0.count, isInYears: $0.isInYears)
@@ -61,7 +62,14 @@ extension BucketDocument.Rule {
         filter += rule.filter.tags.map { "tag \($0.key)=\($0.value)" }
         if let size = rule.filter.sizeGreaterThan { filter.append("more than \(size) bytes") }
         if let size = rule.filter.sizeLessThan { filter.append("less than \(size) bytes") }
-        var actions: [String] = []
+        var actions = rule.transitions.map { move -> String in
+            let kept = move.newerVersionCount.map { " except the newest \($0)" } ?? ""
+            switch move.kind {
+            case .days: return "move to \(move.storageClass) after \(days(move.value))"
+            case .date: return "move to \(move.storageClass) from \(ISODate.text(milliseconds: move.value).prefix(10))"
+            case .noncurrentDays: return "move noncurrent versions to \(move.storageClass) after \(days(move.value))\(kept)"
+            }
+        }
         if let count = rule.expirationDays { actions.append("expire after \(days(count))") }
         if let date = rule.expirationDateMilliseconds {
             actions.append("expire from \(ISODate.text(milliseconds: date).prefix(10))")

@@ -6,7 +6,7 @@ import MetadataState
 import ServerSettings
 import TextFormats
 
-/// Shows and changes buckets' settings, quotas, lifecycle, leases and released bodies for administrators.
+/// Shows and changes buckets' settings, quotas, lifecycle, leases, released bodies and outside stores for administrators.
 /// Each subject has a file in this folder.
 struct ControlRequests: ControlAdministration {
     typealias Reader = MetadataReader<RocksDBSnapshot>
@@ -19,7 +19,7 @@ struct ControlRequests: ControlAdministration {
 
     let engine: any ServedEngine
     let worker: LifecycleWorker
-    let leaseService: LeaseService
+    let coordinator: Coordinator
     let owners: [Owner]
     let isLifecycleEnabled: Bool
     let readThrough: Set<String>
@@ -27,18 +27,21 @@ struct ControlRequests: ControlAdministration {
     init(_ backend: Backend<some ServedEngine, some ObjectEngine>, _ configuration: ServerConfiguration) {
         engine = backend.engine
         worker = backend.lifecycle
-        leaseService = backend.coordinator.leases
+        coordinator = backend.coordinator
         owners = configuration.s3.owners
         isLifecycleEnabled = configuration.lifecycle.isEnabled
         readThrough = Set(configuration.readThrough?.buckets ?? [])
     }
 
+    var leaseService: LeaseService { coordinator.leases }
+
     func summary() async -> ControlSummary? {
         // A task group would wait for a read that cannot be cancelled.
-        let (results, result) = AsyncStream<(LifecycleDocument, [QuotaDocument], CoordinationDocument)?>.makeStream()
+        let (results, result) = AsyncStream<(LifecycleDocument, [QuotaDocument], CoordinationDocument, OutsideDocument)?>
+            .makeStream()
         let reading = Task {
             let found = try? await read(.eventual) { reader throws(MetadataReadError) in
-                (try lifecycle(in: reader), try quotas(in: reader), try coordination(in: reader))
+                (try lifecycle(in: reader), try quotas(in: reader), try coordination(in: reader), try stores(in: reader))
             }
             result.yield(found)
         }
@@ -48,9 +51,14 @@ struct ControlRequests: ControlAdministration {
         }
         defer { for task in [reading, timer] { task.cancel() } }
         var iterator = results.makeAsyncIterator()
-        guard let first = await iterator.next(), case (var status, let all, let counts)? = first else { return nil }
+        guard let first = await iterator.next(), case (var status, let all, let counts, var outside)? = first else {
+            return nil
+        }
         status.buckets = nil
-        return (status, Array(all.filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(Self.summaryQuotaCountMax)), counts)
+        // Findings name objects, and the status page needs no credentials.
+        for index in outside.stores.indices { outside.stores[index].scrub?.findings = [] }
+        let nearLimit = all.filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(Self.summaryQuotaCountMax)
+        return (status, Array(nearLimit), counts, outside.stores.isEmpty ? nil : outside)
     }
 
     func coordination(in reader: Reader) throws(MetadataReadError) -> CoordinationDocument {

@@ -1,0 +1,145 @@
+import AdminDocuments
+import ArgumentParser
+import NIOHTTP1
+
+struct StoreCommands: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "store", abstract: "Inspect and maintain the outside stores that hold large bodies.",
+        discussion: "Stores are defined under 'stores' in the nodes' configuration. See docs/operations/outside-store.md.",
+        subcommands: [List.self, Check.self, Scrub.self, Claims.self, DropClaim.self, Adopt.self])
+
+    /// Listing a large store takes long, and the node gives up on a silent one by itself.
+    static let secondsDefault = 24 * 3600
+    private static let emptyBody = Array("{}".utf8)
+
+    /// A name that needs no escaping in a URL.
+    struct Name: ExpressibleByArgument {
+        let text: String
+
+        init?(argument: String) {
+            guard !argument.isEmpty, argument.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
+            else { return nil }
+            text = argument
+        }
+    }
+
+    struct List: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show each store's health and size, the cache and pending moves.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            let all: OutsideDocument = try await document(client, "/stores")
+            connection.output.show(json: AdminJSON.encode(all), lines: all.lines)
+        }
+    }
+
+    struct Check: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Test whether a store behaves as the cluster requires.",
+            discussion: "The node writes, reads, lists and deletes a few test objects. The exit code is 1 if a step fails.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The name of the store in the configuration.")
+        var name: Name
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            let check: StoreCheckDocument = try await document(
+                client, "/stores/\(name.text)/check", posting: emptyBody, secondsDefault: secondsDefault)
+            var table = TextTable([("STEP", .left), ("RESULT", .left), ("DETAIL", .left)])
+            for step in check.steps { table.add([step.name, step.outcome, step.detail]) }
+            let verdict = "The store \(check.store) \(check.ok ? "passed" : "failed") the check."
+            connection.output.show(json: AdminJSON.encode(check), lines: table.lines + ["", verdict])
+            if !check.ok { throw .verdict(.refused) }
+        }
+    }
+
+    struct Scrub: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Look for missing, damaged and stray segments in a store.",
+            discussion: """
+                The node compares a listing with its records and reads a sample. It deletes nothing. \
+                The exit code is 1 if a segment is missing or damaged.
+                """)
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The name of the store in the configuration.")
+        var name: Name
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            let scrub: ScrubDocument = try await document(
+                client, "/stores/\(name.text)/scrub", posting: emptyBody, secondsDefault: secondsDefault)
+            connection.output.show(json: AdminJSON.encode(scrub), lines: scrub.lines)
+            if scrub.missing + scrub.damaged > 0 { throw .verdict(.refused) }
+        }
+    }
+
+    struct Claims: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the backups and clusters for which the stores keep deleted bodies.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            let all: ClaimsDocument = try await document(client, "/claims", secondsDefault: secondsDefault)
+            var table = TextTable([("CLAIM", .left), ("STORE", .left), ("LINEAGE", .left), ("INDEX", .right)])
+            for claim in all.claims {
+                let index = claim.index == 0 ? "owner" : claim.accepted ? "\(claim.index)" : "\(claim.index) (unfinished)"
+                table.add([claim.name, claim.store, claim.lineage, index])
+            }
+            var lines = all.claims.isEmpty ? ["There are no claims."] : table.lines
+            var lineages = TextTable([("LINEAGE", .left), ("STORE", .left), ("ROLE", .left)])
+            for each in all.lineages { lineages.add([each.lineage, each.store, each.role]) }
+            if !all.lineages.isEmpty { lines += [""] + lineages.lines }
+            connection.output.show(json: AdminJSON.encode(all), lines: lines)
+        }
+    }
+
+    struct DropClaim: AdminCommand {
+        static let configuration = CommandConfiguration(abstract: "Stop keeping bodies for a backup or a cluster that is gone.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The claim, as `store claims` shows it.")
+        var name: String
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes = false
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            try Console.confirm(
+                "Drop the claim \(name)? The backup or cluster that made it will lose the bodies that nothing else needs.",
+                isGiven: yes)
+            try await command(
+                client, .POST, "/claims/drop", body: AdminJSON.encode(["name": name]),
+                seconds: seconds(otherwise: secondsDefault), sentence: "The claim \(name) was dropped.")
+        }
+    }
+
+    struct Adopt: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Take over the bodies of a cluster that is gone, so that unused ones are deleted.",
+            discussion: "It is refused while a backup or another cluster claims the lineage.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The lineage, as `store claims` shows it.")
+        var lineage: Name
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes = false
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            try Console.confirm(
+                "Adopt the lineage \(lineage.text)? All of its bodies that this cluster does not use will be deleted.",
+                isGiven: yes)
+            try await command(
+                client, .POST, "/lineages/\(lineage.text)/adopt", body: emptyBody,
+                seconds: seconds(otherwise: secondsDefault),
+                sentence: "The lineage \(lineage.text) was adopted. Deletion there begins after keep_days.")
+        }
+    }
+}

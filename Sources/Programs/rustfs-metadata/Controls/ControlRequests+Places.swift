@@ -1,0 +1,89 @@
+import AdminAPI
+import AdminDocuments
+import Engines
+import KeyValueStore
+import MetadataState
+import NIOHTTP1
+
+extension ControlRequests {
+    private static let movingBucketCountMax = 20
+
+    func place(of bucket: String?) async throws(AdminError) -> PlaceDocument {
+        try await read { reader throws(MetadataReadError) -> PlaceDocument in
+            let state = try reader.outsideState()
+            let byDefault = state?.defaultPlace ?? BodyPlace.local
+            var chosen: BodyPlace? = byDefault
+            if let bucket { chosen = try reader.placement(of: try reader.existingBucket(bucket))?.place }
+            let effective = chosen ?? byDefault
+            var queued = state?.returns
+            if let name = effective.store { queued = state?[store: name]?.moves }
+            var arriving = try moves(queued, in: reader) { bucket == nil ? $0.place == nil : $0.bucket == bucket }
+            // Only the leader knows why a move has failed. What this node sees of the stores is the next best thing.
+            if !arriving.isDone, arriving.problem == nil {
+                arriving.problem = engine.outside.figures.stores.compactMap(\.problem).first
+            }
+            return PlaceDocument(
+                bucket: bucket, place: chosen?.name ?? PlaceDocument.byDefault, effective: effective.name, moves: arriving)
+        }
+    }
+
+    func changePlace(of bucket: String?, _ request: PlaceChange) async throws(AdminError) -> PlaceDocument {
+        // A mistyped bucket is reported before the check, which takes seconds.
+        let before = try await place(of: bucket)
+        // Writing the same place again would end the job that is queueing the bucket's bodies.
+        if before.place == request.place, !request.move, !before.moves.buckets.isEmpty { return before }
+        var target = request.place
+        if target == PlaceDocument.byDefault { target = try await place(of: nil).effective }
+        if target != PlaceDocument.local {
+            let steps = try await check(store: target).steps
+            if let step = steps.first(where: { $0.outcome == OutsideStoreCheck.Finding.Outcome.failed.rawValue }) {
+                throw AdminError(
+                    .conflict, "StoreCheckFailed",
+                    "Nothing was changed, because the store \(target) failed its check at '\(step.name)': \(step.detail)")
+            }
+        }
+        let reference = bucket.map { BucketReference(name: $0, requiredOwner: nil) }
+        try await answering { () async throws(EngineError) in
+            try await engine.outside.place(reference, in: request.place, move: request.move && bucket != nil)
+        }
+        if request.move, bucket == nil { try await moveToDefault() }
+        return try await place(of: bucket)
+    }
+
+    func moves(
+        _ queued: BodyCount?, in reader: Reader, ofJobs isWanted: (BucketPlacement) -> Bool
+    ) throws(MetadataReadError) -> MovesDocument {
+        var moves = MovesDocument()
+        guard let queued else { return moves }
+        (moves.pending, moves.pendingBytes) = (queued.count, queued.bytes)
+        if try reader.outsideState()?.jobCount != 0 {
+            let jobs = try reader.placements().filter { $0.job != nil && isWanted($0) }
+            moves.buckets = jobs.prefix(Self.movingBucketCountMax).map(\.bucket)
+        }
+        if !moves.isDone { moves.problem = coordinator.mover.figures.problem }
+        return moves
+    }
+
+    /// Starts a move for each bucket that has no place of its own.
+    private func moveToDefault() async throws(AdminError) {
+        let names = try await read { reader throws(MetadataReadError) in try reader.buckets().map { $0.name } }
+        for name in names {
+            do throws(AdminError) {
+                let hasOwnPlace = try await read { reader throws(MetadataReadError) -> Bool in
+                    try reader.placement(of: try reader.existingBucket(name))?.place != nil
+                }
+                if hasOwnPlace { continue }
+                try await answering { () async throws(EngineError) in
+                    _ = try await engine.write(OutsideChange.place(bucket: name, nil, move: true))
+                }
+            } catch {
+                // The bucket may have been deleted meanwhile.
+                if error.status != .notFound { throw error }
+            }
+        }
+    }
+}
+
+extension BodyPlace {
+    var name: String { store ?? PlaceDocument.local }
+}
