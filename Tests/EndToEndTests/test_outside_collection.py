@@ -4,7 +4,6 @@ import os
 import shutil
 
 import pytest
-
 from support.admin import ask, rustfs_admin
 from support.bodies import get, put
 from support.cluster import wait_until
