@@ -7,6 +7,7 @@ import KeyValueStore
 import Logging
 import MetadataState
 import NIOCore
+import ObjectDataStore
 import Raft
 import RaftStorage
 import ReplicaCore
@@ -137,6 +138,15 @@ extension ReadOnlyBodyStore {
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] { [] }
     func abandonReturn(of ids: [BodyID]) {}
+}
+
+extension BackedUpEngine {
+    /// The engine itself never deletes the file of a referenced body.
+    func loseFiles(of ids: [BodyID]) throws {
+        for id in ids {
+            try POSIXFileSystem().unlink("\(backupSource.keyValuePath)/../mx/\(ObjectDataStore.Directory(of: id))/\(id)")
+        }
+    }
 }
 
 /// What the tests write, and look for in what was restored.

@@ -154,7 +154,7 @@ struct ExporterTests {
             try await engine.fill(bodyByteCount: 300)
             let body = try await engine.storeBody(200_000, seed: 2)
             try await engine.put("lost", .stored(body))
-            await engine.backupSource.bodies.discard([body.id])
+            try engine.loseFiles(of: [body.id])
             let error = await failure { () throws(BackupError) in
                 _ = try await engine.createSnapshot(to: path, withData: true)
             }

@@ -22,7 +22,7 @@ struct LossTests {
     private func putLost(_ key: String, _ engine: LocalEngine) async throws {
         let body = try await engine.storeBody(500, seed: 2)
         try await engine.put(key, .stored(body))
-        await engine.backupSource.bodies.discard([body.id])
+        try engine.loseFiles(of: [body.id])
     }
 
     private func expectAbsent(_ key: String, _ engine: LocalEngine) async {
