@@ -4,13 +4,17 @@ import Checksum
 package struct BodyID: Hashable, Sendable, Comparable, CustomStringConvertible {
     /// Bits 48…63: the node; bits 0…47: how often that node's store had been opened when the body was written.
     package let origin: UInt64
-    /// The position among the bodies that this start of the store wrote.
+    /// The position among the bodies that this start of the store wrote. Bit 63 is `isBornOutside`.
     package let sequence: UInt64
 
     package init(origin: UInt64, sequence: UInt64) {
         self.origin = origin
         self.sequence = sequence
     }
+
+    /// The body was first written to an outside store. It may have moved since.
+    package var isBornOutside: Bool { sequence >> 63 == 1 }
+    package var bornOutside: BodyID { BodyID(origin: origin, sequence: sequence | 1 << 63) }
 
     package static func < (left: BodyID, right: BodyID) -> Bool {
         (left.origin, left.sequence) < (right.origin, right.sequence)

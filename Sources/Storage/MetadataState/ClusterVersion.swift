@@ -36,8 +36,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let controls = ClusterVersion(10)
     /// Revisions, leases, the queue of released external bodies, and request ids.
     package static let coordination = ClusterVersion(11)
+    /// Large bodies can be in outside stores, and lifecycle rules have transitions.
+    package static let outsideStores = ClusterVersion(12)
     /// What this build knows.
-    package static let newest = ClusterVersion(11)
+    package static let newest = ClusterVersion(12)
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 

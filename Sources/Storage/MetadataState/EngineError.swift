@@ -55,6 +55,8 @@ package struct EngineError: Error, Sendable, Equatable, CustomStringConvertible 
         case noSpace
         /// The engine is stopping or its store has failed; nothing was stored.
         case unavailable
+        /// An outside store cannot be used right now. The detail is safe to show to the client.
+        case outsideStore
         /// The reply was lost: the write may or may not have happened.
         case unknownOutcome
         /// A read could not be served within the staleness or time that it allows.

@@ -8,6 +8,8 @@ package enum StoredFeature: Sendable {
     case controls
     /// Revisions, leases, the queue of released external bodies, and request ids.
     case coordination
+    /// Bodies in outside stores, placement, and lifecycle transitions.
+    case outsideStores
 
     package var neededVersion: ClusterVersion {
         switch self {
@@ -15,6 +17,7 @@ package enum StoredFeature: Sendable {
         case .widerPolicies: .widerPolicies
         case .controls: .controls
         case .coordination: .coordination
+        case .outsideStores: .outsideStores
         }
     }
 }

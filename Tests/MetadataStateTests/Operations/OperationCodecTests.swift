@@ -107,6 +107,7 @@ import Testing
             ChangeAccess(
                 expected: CommitPosition(index: 3, offset: 4),
                 changes: [AccessChange(key: "user", value: nil), AccessChange(key: "ключ", value: [])])),
+        .outside(.renew(OutsideFormatTests.copy)),
         .abandonBodies([]),
         .abandonBodies([BodyID(origin: 1, sequence: 2), BodyID(origin: .max, sequence: 0)]),
     ]

@@ -34,7 +34,7 @@ package struct ApplyReport: Sendable, Equatable {
 
     /// How the batch is committed. A crash must not take a replica back to before a restore was begun: it would delete bodies again that
     /// were sent to it since.
-    package var durability: WriteDurability { restore == nil ? .buffered : .synced }
+    package var durability: WriteDurability { restore == nil && !effects.needsSync ? .buffered : .synced }
 }
 
 package struct AppliedOperation: Sendable, Equatable {

@@ -5,7 +5,20 @@ extension ReplicatedStateMachine {
     /// Whether the state may name the stored bodies of an operation. The members may have changed since the bodies were
     /// written, so the holders that the proposer reported are judged when the operation is applied.
     func areBodiesDurable(of operation: MetadataOperation) -> Bool {
-        configuration.isQuorum(holders: operation.bodyHolders.map { NodeID($0) })
+        configuration.isQuorum(holders: operation.bodyHolders.map { NodeID($0) }) || !operation.payload.needsHolders
+    }
+
+    /// The same rule for bodies that move back from an outside store, before their copies are released.
+    func refusalToReturn(_ operation: MetadataOperation) -> EngineError? {
+        func lacksHolders(_ change: MetadataChange) -> Bool {
+            guard case .outside(.finishReturn(_, _, let holders)) = change else { return false }
+            return !configuration.isQuorum(holders: holders.map { NodeID($0) })
+        }
+        switch operation.payload {
+        case .change(let change): return lacksHolders(change) ? .tooFewHolders : nil
+        case .batchOps(let changes), .transaction(let changes):
+            return changes.contains(where: lacksHolders) ? .tooFewHolders : nil
+        }
     }
 }
 

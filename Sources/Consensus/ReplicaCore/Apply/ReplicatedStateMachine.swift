@@ -58,6 +58,7 @@ package struct ReplicatedStateMachine {
     package var configuration: Configuration { cluster?.configuration ?? Configuration() }
     /// Of the whole replicated state. Complete between batches.
     package var digest: StateDigest { metadata.digest }
+    package var outside: OutsideState? { metadata.outside }
 
     package var state: ReplicatedState {
         var state = ReplicatedState()
@@ -298,7 +299,7 @@ package struct ReplicatedStateMachine {
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, .tooFewHolders, in: transaction, effects: &report.effects)
             }
-            if let refusal = refusalToAbandon(decoded) {
+            if let refusal = refusalToAbandon(decoded) ?? refusalToReturn(decoded) {
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, refusal, in: transaction, effects: &report.effects)
             }

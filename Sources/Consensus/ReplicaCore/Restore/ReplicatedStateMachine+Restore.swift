@@ -73,6 +73,7 @@ extension ReplicatedStateMachine {
                 }
                 (start, transaction) = (next, store.makeTransaction())
             }
+            try metadata.beginLineage(replacement.restore.lineage, replacing: outside, in: transaction)
             try metadata.leaveCluster(in: transaction)
             try adopt(metadata, in: transaction)
         } catch { throw .store(error) }

@@ -14,6 +14,9 @@ package struct RestoreID: Hashable, Sendable, CustomStringConvertible {
         self.low = low
     }
 
+    /// The lineage of the restored state.
+    package var lineage: OutsideID { OutsideID(high: high, low: low) }
+
     package var description: String { String(UInt128(high) << 64 | UInt128(low), radix: 16) }
 }
 

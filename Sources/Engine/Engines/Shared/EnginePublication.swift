@@ -58,10 +58,14 @@ package final class EnginePublication: Sendable {
 
     /// Publishes the state after a commit with these effects.
     package func publish(_ snapshot: RocksDBSnapshot, applied: AppliedRecord, after effects: ApplyEffects) {
-        guard var (buckets, access) = current.withLock({ current in current.map { ($0.buckets, $0.access) } }) else { return }
+        guard let old = current.withLock({ $0 }) else { return }
+        var (buckets, access) = (old.buckets, old.access)
         buckets.update(effects.changedBuckets, MetadataReader(snapshot, tier: .all))
         if let update = effects.changedAccess { access.apply(update) }
-        publish(EngineView(snapshot: snapshot, applied: applied, buckets: buckets, access: access))
+        publish(
+            EngineView(
+                snapshot: snapshot, applied: applied, buckets: buckets, access: access, outside: effects.outside ?? old.outside)
+        )
     }
 
     package func close() {

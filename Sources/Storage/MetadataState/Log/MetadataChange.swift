@@ -49,6 +49,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case countExternalBodies = 42
     case fenceRequest = 43
     case forgetRequests = 44
+    case outside = 45
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -89,6 +90,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case countExternalBodies(CountExternalBodies)
     case fenceRequest(FenceRequest)
     case forgetRequests(ForgetRequests)
+    case outside(OutsideChange)
 }
 
 extension MetadataChange {
@@ -131,6 +133,7 @@ extension MetadataChange {
         case .countExternalBodies(let request): visitor.visit(request)
         case .fenceRequest(let request): visitor.visit(request)
         case .forgetRequests(let request): visitor.visit(request)
+        case .outside(let request): visitor.visit(request)
         }
     }
 
@@ -173,6 +176,7 @@ extension MetadataChange {
         case .countExternalBodies: try CountExternalBodies(from: &decoder).change
         case .fenceRequest: try FenceRequest(from: &decoder).change
         case .forgetRequests: try ForgetRequests(from: &decoder).change
+        case .outside: try OutsideChange(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

@@ -1,3 +1,5 @@
+import BodyIdentity
+
 /// The unit of replication: one write as it goes through the log, and as `MetadataStateMachine` applies it, once, on each replica.
 ///
 /// Everything that the result depends on is in it or in the replicated state: replicas that apply the same operations in the
@@ -71,6 +73,9 @@ extension MetadataOperation.Payload {
         case .batchOps(let changes), .transaction(let changes): changes.contains { $0.storedBody != nil }
         }
     }
+
+    /// It names a body that is in files on the nodes. A body in an outside store has a reservation instead.
+    package var needsHolders: Bool { changes.contains { $0.storedBody?.id.isBornOutside == false } }
 
     /// It must not be proposed below this cluster version, because a member with an older build could not apply it.
     package var neededVersion: ClusterVersion {

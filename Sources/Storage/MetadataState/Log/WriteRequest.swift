@@ -75,7 +75,9 @@ struct OperationTraits {
         switch body {
         case nil: break
         case .inline(let bytes)?: inlineByteCount = bytes.readableBytes
-        case .stored(let stored)?: storedBody = stored
+        case .stored(let stored)?:
+            storedBody = stored
+            if stored.id.isBornOutside { self.neededVersion = max(neededVersion, .outsideStores) }
         case .external(let description, _)?:
             inlineByteCount = description.readableBytes
             self.neededVersion = max(neededVersion, .changeFeed)

@@ -11,12 +11,17 @@ package final class EngineView: Sendable {
     /// Buckets of that same state.
     package let buckets: BucketTable
     package let access: AccessRecords
+    /// Nil: the state has never had an outside store.
+    package let outside: OutsideState?
 
-    package init(snapshot: RocksDBSnapshot, applied: AppliedRecord, buckets: BucketTable, access: AccessRecords) {
+    package init(
+        snapshot: RocksDBSnapshot, applied: AppliedRecord, buckets: BucketTable, access: AccessRecords, outside: OutsideState?
+    ) {
         self.snapshot = snapshot
         self.applied = applied
         self.buckets = buckets
         self.access = access
+        self.outside = outside
     }
 
     /// The state that the snapshot has.
@@ -24,7 +29,8 @@ package final class EngineView: Sendable {
     package convenience init(reading snapshot: RocksDBSnapshot, applied: AppliedRecord) throws(MetadataReadError) {
         let reader = MetadataReader(snapshot, tier: .all)
         self.init(
-            snapshot: snapshot, applied: applied, buckets: try BucketTable(reader), access: try AccessRecords(reader))
+            snapshot: snapshot, applied: applied, buckets: try BucketTable(reader), access: try AccessRecords(reader),
+            outside: try reader.outsideState())
     }
 }
 

@@ -44,7 +44,7 @@ extension KeySchema {
     /// The number in the last eight bytes.
     static func number(ending key: some Collection<UInt8>) -> UInt64 { key.reduce(0) { $0 << 8 | UInt64($1) } }
 
-    private static func numbered(_ prefix: [UInt8], _ number: UInt64) -> [UInt8] {
+    static func numbered(_ prefix: [UInt8], _ number: UInt64) -> [UInt8] {
         [UInt8](byteCountMax: prefix.count + 8) { key in
             key.append(copying: prefix.span)
             key.appendBigEndian(number)

@@ -19,7 +19,7 @@ package struct BucketID: Hashable, Sendable, Comparable {
 /// Integers in keys are big-endian, so that the store's byte order is their order. Object keys are escaped (`0x00` becomes `0x00 0xFF`)
 /// and end with the terminator `0x00 0x01`, which sorts below every byte that may follow: byte order of the store is S3's order of keys.
 package enum KeySchema {
-    /// What the "format" record holds; a store with another number is refused.
+    /// What the "format" record holds, unless it is `outsideSchemaVersion`. A store with any other number is refused.
     package static let schemaVersion: UInt32 = 2
 
     /// What each batch writes anew (counters, positions, sessions) is told apart by the front of its key, as far as the node in

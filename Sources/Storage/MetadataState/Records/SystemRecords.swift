@@ -174,6 +174,10 @@ package struct BodyReference: Hashable, Sendable {
     package var owner: Owner
     /// Bytes of the body.
     package var length: UInt64
+    /// Every member keeps a file of it. Always true without a copy.
+    package var isLocal = true
+    /// If the body is local as well, it is moving back, and only the copy is certain to exist.
+    package var copy: OutsideCopy?
 
     package init(_ owner: Owner, length: UInt64) {
         self.owner = owner
@@ -187,12 +191,19 @@ package struct BodyReference: Hashable, Sendable {
     }
 
     package static let layoutVersion: UInt8 = 2
+    /// Of a reference with a copy.
+    package static let outsideLayoutVersion: UInt8 = 3
     package static let versionCode: UInt8 = 0
     package static let partCode: UInt8 = 1
     package static let versionsCode: UInt8 = 2
 
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = [Self.layoutVersion]
+        if let copy {
+            bytes = [Self.outsideLayoutVersion]
+            bytes.appendField(isLocal)
+            copy.append(to: &bytes)
+        }
         let key: [UInt8]
         switch owner {
         case .version(let versionKey):
@@ -213,7 +224,17 @@ package struct BodyReference: Hashable, Sendable {
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> BodyReference {
         var reader = RecordReader("BodyReference")
-        try reader.readLayoutVersion(layoutVersion, bytes)
+        let layout = try reader.readUInt8(bytes)
+        if layout == layoutVersion { return try readOwner(&reader, bytes) }
+        guard layout == outsideLayoutVersion else { throw RecordDamage("BodyReference", "its layout version is unknown") }
+        let isLocal = try reader.readFlag(bytes)
+        let copy = try OutsideCopy(&reader, bytes)
+        var reference = try readOwner(&reader, bytes)
+        (reference.isLocal, reference.copy) = (isLocal, copy)
+        return reference
+    }
+
+    private static func readOwner(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) -> BodyReference {
         let code = try reader.readUInt8(bytes)
         let length = try reader.readUInt64(bytes)
         if code == versionsCode {

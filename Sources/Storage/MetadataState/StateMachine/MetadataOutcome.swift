@@ -77,15 +77,19 @@ package enum TransactionOutcome: Sendable, Equatable {
 
 /// What must happen outside the store once the batch is committed, and only then.
 package struct ApplyEffects: Sendable, Equatable {
-    /// Stored bodies that nothing needs any more: those of versions and parts that went, and those named by refused changes.
+    /// Files that nothing needs any more: those of deleted versions and parts, of refused changes, and of bodies that moved out.
     /// If they are not deleted (a crash), the sweep at the next start finds them: `bodies` does not name them.
     package var releasedBodies: [BodyID] = []
-    /// Stored bodies that something has begun to need.
+    /// Files that something has begun to need.
     package var referencedBodies: [StoredBody] = []
     /// Buckets made, deleted or changed: what a cache outside has of them is stale.
     package var changedBuckets: [String] = []
     /// Nil: the access records are as before.
     package var changedAccess: AccessUpdate?
+    /// As the last operation left it. Nil: there was no operation, or there is no outside store.
+    package var outside: OutsideState?
+    /// A body has become local again. If a crash undid this batch, replaying the body's earlier move would delete its file.
+    package var needsSync = false
 
     package init() {}
 

@@ -3,50 +3,70 @@ package import KeyValueStore
 
 /// The `bodies` family: a stored body is needed exactly as long as it is named there.
 extension MetadataStateMachine {
-    func putReference(
-        _ id: BodyID, _ reference: BodyReference, replacing old: BodyReference? = nil,
-        _ writer: inout DigestingTransaction<some KeyValueTransaction>
-    ) {
-        let key = KeySchema.body(id)
-        let contribution = old.map { RecordHash.contribution(KeySchema.bodies, key, $0.encode()) }
-        writer.put(reference.encode(), for: key, in: KeySchema.bodies, replacing: contribution)
+    /// - Precondition: `requireUnreferenced` has accepted the body.
+    mutating func addReference(
+        to body: StoredBody, from owner: BodyReference.Owner, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
+    ) throws(ApplyStop) {
+        var reference = BodyReference(owner, length: body.length)
+        if body.id.isBornOutside {
+            guard let record = try reservation(ofNew: body.id, writer) else {
+                throw .damaged("CopyRecord", "it cannot be read again")
+            }
+            try makeLive(record, length: body.length, &writer)
+            (reference.isLocal, reference.copy) = (false, record.copy)
+        } else {
+            effects.referencedBodies.append(body)
+        }
+        writer.put(reference.encode(), for: KeySchema.body(body.id), in: KeySchema.bodies, replacing: nil)
     }
 
-    func release(
-        _ id: BodyID, _ reference: BodyReference, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
-        _ effects: inout ApplyEffects
-    ) {
-        writer.delete(KeySchema.body(id), in: KeySchema.bodies, holding: reference.encode())
-        effects.releasedBodies.append(id)
+    func requireReference(
+        _ id: BodyID, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> Stored<BodyReference> {
+        guard let stored = try writer.read(KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode) else {
+            throw .damaged("BodyReference", "a body that is in use has none")
+        }
+        return stored
+    }
+
+    /// - Returns: the reference as it was before.
+    @discardableResult
+    func updateReference(
+        _ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ change: (inout BodyReference) -> Void
+    ) throws(ApplyStop) -> BodyReference {
+        let stored = try requireReference(id, writer)
+        var reference = stored.record
+        change(&reference)
+        writer.put(reference.encode(), for: KeySchema.body(id), in: KeySchema.bodies, replacing: stored.contribution)
+        return stored.record
     }
 
     /// One more version needs a body.
     func share(_ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
-        let key = KeySchema.body(id)
-        guard let stored = try writer.read(key, in: KeySchema.bodies, BodyReference.decode) else {
-            throw .damaged("BodyReference", "a version has none")
+        try updateReference(id, &writer) { reference in
+            var count: UInt64 = 1
+            if case .versions(let known) = reference.owner { count = known }
+            reference.owner = .versions(count: count + 1)
         }
-        var count: UInt64 = 1
-        if case .versions(let known) = stored.record.owner { count = known }
-        let reference = BodyReference(.versions(count: count + 1), length: stored.record.length)
-        writer.put(reference.encode(), for: key, in: KeySchema.bodies, replacing: stored.contribution)
     }
 
-    /// A version needs a body no more. Others may.
-    func releaseByVersion(
-        _ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    /// A version or a part no longer needs a body. Other versions may.
+    mutating func removeReference(
+        to id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        let key = KeySchema.body(id)
-        guard let stored = try writer.read(key, in: KeySchema.bodies, BodyReference.decode) else {
-            throw .damaged("BodyReference", "a version has none")
-        }
+        let stored = try requireReference(id, writer)
         if case .versions(let count) = stored.record.owner, count > 1 {
-            let reference = BodyReference(.versions(count: count - 1), length: stored.record.length)
-            writer.put(reference.encode(), for: key, in: KeySchema.bodies, replacing: stored.contribution)
+            try updateReference(id, &writer) { $0.owner = .versions(count: count - 1) }
             return
         }
-        writer.delete(key, in: KeySchema.bodies, removing: stored.contribution)
-        effects.releasedBodies.append(id)
+        writer.delete(KeySchema.body(id), in: KeySchema.bodies, removing: stored.contribution)
+        var mayHaveFiles = stored.record.isLocal
+        if case .some = outside {
+            try releaseCopy(stored.record.copy, &writer)
+            if try setMove(nil, of: id, &writer)?.target == .local { mayHaveFiles = true }
+        }
+        if mayHaveFiles { effects.releasedBodies.append(id) }
     }
 
     /// A body that is put belongs to one version or part: another one would delete it.
@@ -60,6 +80,7 @@ extension MetadataStateMachine {
         if try writer.contains(KeySchema.abandoned(stored.id), in: KeySchema.system) {
             throw .refused(.unavailable, "the body was given up, because nothing had named it for long")
         }
+        if stored.id.isBornOutside { _ = try requireReserved(reservation(ofNew: stored.id, writer)) }
     }
 
     /// From here on no record may name these bodies; those that one names already stay as they are.
@@ -69,7 +90,11 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> MetadataReply {
         let record = AbandonedRecord(timestamp: context.timestamp).encode()
         for id in ids {
-            if try writer.contains(KeySchema.body(id), in: KeySchema.bodies) { continue }
+            if let reference = try writer.read(KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)?.record {
+                // A move has left the file behind. There is no tombstone, because the body may come back.
+                if !reference.isLocal, try queuedMove(of: id, writer)?.target != .local { effects.releasedBodies.append(id) }
+                continue
+            }
             effects.releasedBodies.append(id)
             let key = KeySchema.abandoned(id)
             // Each replica that has the file says so.
@@ -110,11 +135,12 @@ extension MetadataStateMachine {
     }
 
     /// The body of a refused change will be named by nothing, on any replica (unless something else names it).
-    func releaseBody(
-        namedBy change: MetadataChange, _ writer: DigestingTransaction<some KeyValueTransaction>,
+    mutating func releaseBody(
+        namedBy change: MetadataChange, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         guard let stored = change.storedBody else { return }
+        if stored.id.isBornOutside { return try discardReservation(of: stored.id, &writer) }
         if try writer.contains(KeySchema.body(stored.id), in: KeySchema.bodies) { return }
         effects.releasedBodies.append(stored.id)
     }

@@ -201,6 +201,7 @@ extension MetadataStateMachine {
         for upload in uploads { try remove(upload, from: bucket, context, &writer, &effects) }
         try writer.update(KeySchema.quota(of: bucket.id)) { $0 = QuotaRecord?.none }
         try writer.update(KeySchema.lifecycle(of: bucket.id)) { $0 = LifecycleProgress?.none }
+        try setPlacement(nil, of: bucket.id, &writer)
         writer.delete(KeySchema.bucket(bucket.name), in: KeySchema.buckets, removing: entry.recordContribution)
         if let contribution = entry.countersContribution {
             writer.delete(KeySchema.counters(bucket.id), in: KeySchema.system, removing: contribution)

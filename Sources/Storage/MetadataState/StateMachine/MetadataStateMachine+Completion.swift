@@ -149,19 +149,12 @@ extension MetadataStateMachine {
         return ByteBuffer(bytes: bytes)
     }
 
-    /// Takes a part out of `parts` whose body is about to be named by the object: `bodies` forgets the part now and names the
-    /// version when that is placed.
+    /// Takes a part out of `parts`. The reference to its body passes to the version when that is placed.
     private func forget(
         _ part: LoadedPart, of upload: UploadID, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) {
         writer.delete(part.key, in: KeySchema.parts, removing: part.contribution)
-        switch part.record.location {
-        case .empty, .external: break
-        case .inline: writer.deleteInline(KeySchema.inlinePart(upload, part.number))
-        case .stored(let id):
-            let reference = BodyReference(.part(key: part.key), length: part.record.storedSize)
-            writer.delete(KeySchema.body(id), in: KeySchema.bodies, holding: reference.encode())
-        }
+        if case .inline = part.record.location { writer.deleteInline(KeySchema.inlinePart(upload, part.number)) }
     }
 
     // MARK: A completion that comes again

@@ -116,13 +116,13 @@ extension MetadataStateMachine {
     }
 
     /// The upload stays: its client can send the part again.
-    private func giveUpPart(
+    private mutating func giveUpPart(
         _ key: [UInt8], _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         guard let part = try writer.read(key, in: KeySchema.parts, PartRecord.decode),
             case .stored(let id) = part.record.location
         else { throw .damaged("PartRecord", "it cannot be read again") }
-        release(id, BodyReference(.part(key: key), length: part.record.storedSize), &writer, &effects)
+        try removeReference(to: id, &writer, &effects)
         writer.delete(key, in: KeySchema.parts, removing: part.contribution)
     }
 }

@@ -134,8 +134,7 @@ extension MetadataStateMachine {
             try refer(to: Array(description.readableBytesView), account: bucket.owner, &writer)
         case .stored(let stored):
             record.location = .stored(stored.id)
-            putReference(stored.id, BodyReference(.part(key: key), length: stored.length), &writer)
-            effects.referencedBodies.append(stored)
+            try addReference(to: stored, from: .part(key: key), &writer, &effects)
         }
         writer.put(record.encode(), for: key, in: KeySchema.parts, replacing: old?.contribution)
         return .done
@@ -180,7 +179,7 @@ extension MetadataStateMachine {
         case .empty: break
         case .inline: writer.deleteInline(inlineKey)
         case .stored(let id):
-            release(id, BodyReference(.part(key: part.key), length: part.record.storedSize), &writer, &effects)
+            try removeReference(to: id, &writer, &effects)
         case .external:
             guard let description = try writer.readInline(inlineKey),
                 let key = unsafe KeySchema.objectKey(in: uploadKey.span.bytes)

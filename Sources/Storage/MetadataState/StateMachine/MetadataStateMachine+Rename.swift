@@ -42,6 +42,7 @@ extension MetadataStateMachine {
             let wanted = ObjectProtection(encryption: record.protection?.encryption)
             try protect(&record, as: wanted, in: bucket, context, writer)
         }
+        try includeInJob(object, of: bucket.id, &writer, &effects)
         let versionID = try place(&record, content, over: destination, context, &writer, &effects)
         _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))

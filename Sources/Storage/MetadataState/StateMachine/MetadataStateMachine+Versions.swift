@@ -175,7 +175,7 @@ extension MetadataStateMachine {
         }
         writer.put(
             record.encode(), for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
-        try putContent(content, record, key, &writer)
+        try putContent(content, record, key, &writer, &effects)
         if record.flags.contains(.isExternal) { try referToBodies(of: key, record.flags, account: state.bucket.owner, &writer) }
         try count(change, in: state.bucket, &writer)
         let versionID = record.flags.versionID(at: position)
@@ -186,25 +186,32 @@ extension MetadataStateMachine {
         return versionID
     }
 
-    private func putContent(
+    private mutating func putContent(
         _ content: NewContent, _ record: borrowing VersionRecord, _ key: [UInt8],
-        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         if let bytes = content.inlineBytes?.keptBytes, record.flags.contains(.hasInline) {
             unsafe bytes.withUnsafeReadableBytes { unsafe writer.putInline($0, for: key) }
         }
-        func refer(to id: BodyID, _ length: UInt64) throws(ApplyStop) {
-            if content.sharesBodies { return try share(id, &writer) }
-            putReference(id, BodyReference(.version(key: key), length: length), &writer)
+        if let id = record.bodyID {
+            if content.sharesBodies {
+                try share(id, &writer)
+            } else {
+                try addReference(to: StoredBody(id: id, length: record.storedSize), from: .version(key: key), &writer, &effects)
+            }
         }
-        if let bodyID = record.bodyID { try refer(to: bodyID, record.storedSize) }
         guard let manifest = content.manifest else { return }
         writer.put(manifest.encode(), for: key, in: KeySchema.manifests, replacing: nil)
         writer.put(
             CompletedRecord(versionKey: key).encode(), for: KeySchema.completed(manifest.upload), in: KeySchema.system,
             replacing: nil)
         for part in manifest.parts {
-            if case .stored(let id) = part.record.location { try refer(to: id, part.record.storedSize) }
+            guard case .stored(let id) = part.record.location else { continue }
+            if content.sharesBodies {
+                try share(id, &writer)
+            } else {
+                try updateReference(id, &writer) { $0.owner = .version(key: key) }
+            }
         }
     }
 
@@ -242,18 +249,18 @@ extension MetadataStateMachine {
 
     /// Gives up the bytes of a version whose record goes or is overwritten.
     /// - Parameter keepsInline: the next version's inline bytes are about to be written over this one's.
-    func releaseContent(
+    mutating func releaseContent(
         of version: StoredVersion, keepsInline: Bool,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         if version.head.flags.contains(.hasInline), !keepsInline { writer.deleteInline(version.key) }
-        if let bodyID = version.bodyID { try releaseByVersion(bodyID, &writer, &effects) }
+        if let bodyID = version.bodyID { try removeReference(to: bodyID, &writer, &effects) }
         guard version.head.flags.contains(.hasManifest) else { return }
         guard let manifest = try writer.read(version.key, in: KeySchema.manifests, ManifestRecord.decode) else {
             throw .damaged("ManifestRecord", "a multipart object has none")
         }
         for part in manifest.record.parts {
-            if case .stored(let id) = part.record.location { try releaseByVersion(id, &writer, &effects) }
+            if case .stored(let id) = part.record.location { try removeReference(to: id, &writer, &effects) }
         }
         writer.delete(version.key, in: KeySchema.manifests, removing: manifest.contribution)
         writer.delete(

@@ -30,6 +30,11 @@ package struct MetadataStateMachine {
     package var coordinates = false
     var coordination: CoordinationState?
     private var storedCoordination: Stored<CoordinationState>?
+    /// Nil: the state has never had an outside store.
+    package internal(set) var outside: OutsideState?
+    private var storedOutside: Stored<OutsideState>?
+    /// The index and the timestamp of the operation in progress.
+    private(set) var entry: (index: UInt64, milliseconds: UInt64) = (0, 0)
     /// What the operation in progress has read (`ReadObject`).
     var readByteCount = 0
     private var hasFormat: Bool
@@ -41,7 +46,7 @@ package struct MetadataStateMachine {
         let applied = try StoredRecords.read(reader, KeySchema.applied, in: KeySchema.system, AppliedRecord.decode)
         let nextBucket = try StoredRecords.read(reader, KeySchema.nextBucketID, in: KeySchema.system, NextBucketRecord.decode)
         let access = try StoredRecords.read(reader, KeySchema.accessState, in: KeySchema.system, AccessStateRecord.decode)
-        if let format, format.schemaVersion != KeySchema.schemaVersion { throw .unsupportedSchema(format.schemaVersion) }
+        if let format, !KeySchema.supports(format.schemaVersion) { throw .unsupportedSchema(format.schemaVersion) }
         guard (format == nil) == (applied == nil) else {
             throw .damaged(RecordDamage("AppliedRecord", "either the applied index or the format is missing"))
         }
@@ -57,6 +62,11 @@ package struct MetadataStateMachine {
         self.coordination = coordination
         storedCoordination = coordination.map {
             Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.coordination, $0.encode()))
+        }
+        let outside = try StoredRecords.read(reader, KeySchema.outside, in: KeySchema.system, OutsideState.decode)
+        self.outside = outside
+        storedOutside = outside.map {
+            Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.outside, $0.encode()))
         }
         nextBucketID = nextBucket?.id ?? BucketID(1)
         storedNextBucketID = nextBucketID
@@ -77,6 +87,7 @@ package struct MetadataStateMachine {
         precondition(!hasFailed, "a state machine that failed must be loaded anew")
         precondition(index > appliedIndex, "an operation is applied once, and in order")
         var writer = DigestingTransaction(transaction, digest: digest)
+        entry = (index, operation.timestamp)
         let outcome: MetadataOutcome
         do throws(MetadataStoreFailure) {
             if let refusal = try begin(operation, &writer) {
@@ -101,6 +112,7 @@ package struct MetadataStateMachine {
         }
         digest = writer.digest
         appliedIndex = index
+        if case .some = outside { effects.outside = outside }
         return outcome
     }
 
@@ -127,15 +139,17 @@ package struct MetadataStateMachine {
         effects: inout ApplyEffects
     ) throws(MetadataStoreFailure) -> MetadataOutcome {
         precondition(!hasFailed && index > appliedIndex, "an operation is refused once, and in order")
-        let writer = DigestingTransaction(transaction, digest: digest)
+        var writer = DigestingTransaction(transaction, digest: digest)
+        defer { (digest, effects.outside) = (writer.digest, outside) }
+        entry = (index, operation.timestamp)
         appliedIndex = index
         do throws(ApplyStop) {
             switch operation.payload {
             case .change(let change):
-                try releaseBody(namedBy: change, writer, &effects)
+                try releaseBody(namedBy: change, &writer, &effects)
                 return .change(.failure(refusal))
             case .batchOps(let changes), .transaction(let changes):
-                for change in changes { try releaseBody(namedBy: change, writer, &effects) }
+                for change in changes { try releaseBody(namedBy: change, &writer, &effects) }
                 return .batch(changes.map { _ in .failure(refusal) })
             }
         } catch {
@@ -169,6 +183,12 @@ package struct MetadataStateMachine {
                 replacing: storedCoordination?.contribution)
             storedCoordination = Stored(record: coordination, contribution: contribution)
         }
+        if let outside, outside != storedOutside?.record {
+            if case nil = storedOutside { hasFormat = false }
+            let contribution = writer.put(
+                outside.encode(), for: KeySchema.outside, in: KeySchema.system, replacing: storedOutside?.contribution)
+            storedOutside = Stored(record: outside, contribution: contribution)
+        }
         if nextBucketID != storedNextBucketID {
             nextBucketContribution = writer.put(
                 NextBucketRecord(id: nextBucketID).encode(), for: KeySchema.nextBucketID, in: KeySchema.system,
@@ -178,8 +198,8 @@ package struct MetadataStateMachine {
         digest = writer.digest
         // These two are no part of the state that the digest covers.
         if !hasFormat {
-            transaction.put(
-                FormatRecord(schemaVersion: KeySchema.schemaVersion).encode(), for: KeySchema.format, in: KeySchema.system)
+            let version = outside == nil ? KeySchema.schemaVersion : KeySchema.outsideSchemaVersion
+            transaction.put(FormatRecord(schemaVersion: version).encode(), for: KeySchema.format, in: KeySchema.system)
             hasFormat = true
         }
         transaction.put(applied.encode(), for: KeySchema.applied, in: KeySchema.system)
@@ -220,7 +240,7 @@ package struct MetadataStateMachine {
             transaction.rollBack(to: savepoint)
             (self, writer, effects) = (before, written, effectsBefore)
             do throws(ApplyStop) {
-                for change in changes { try releaseBody(namedBy: change, writer, &effects) }
+                for change in changes { try releaseBody(namedBy: change, &writer, &effects) }
             } catch {
                 guard case .failed(let failure) = error else { preconditionFailure("releasing a body is never refused") }
                 throw failure
@@ -243,7 +263,7 @@ package struct MetadataStateMachine {
                 // A refusal is replicated state, which must be the same on members of an earlier release.
                 if case nil = coordination { refusal.revision = nil }
                 precondition(writer.writeCount == writeCountBefore, "a refusal is decided before the first write")
-                try releaseBody(namedBy: change, writer, &effects)
+                try releaseBody(namedBy: change, &writer, &effects)
                 return .failure(refusal)
             }
         } catch {
@@ -295,6 +315,7 @@ package struct MetadataStateMachine {
         case .countExternalBodies: try countExternalBodies(&writer)
         case .fenceRequest(let request): try fenceRequest(request.attempt, context, &writer)
         case .forgetRequests(let request): try forgetRequests(request, context, &writer)
+        case .outside(let request): .number(try changeOutside(request, context, &writer, &effects))
         }
     }
 }

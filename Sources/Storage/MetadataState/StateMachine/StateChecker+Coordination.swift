@@ -9,6 +9,9 @@ struct CountLedger {
         case references = "the counts of external bodies do not match the versions and parts"
         case queues = "the queues do not match the released bodies"
         case nullVersions = "the null index does not match the versions"
+        case liveCopies = "the live copies do not match the references to them"
+        case copyQueues = "the queues of reserved and released copies do not match the copies"
+        case returns = "the move queue does not match the bodies that are halfway back"
     }
 
     private var sums: [Subject: UInt64] = [:]

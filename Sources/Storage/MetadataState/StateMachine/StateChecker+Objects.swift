@@ -155,7 +155,8 @@ extension StateChecker {
     mutating func expectReference(_ id: BodyID, _ expected: BodyReference) throws(MetadataStoreFailure) {
         neededBodyCount += 1
         let reference = try read(KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)
-        if reference != expected, reference?.isShared(as: expected) != true {
+        if reference.map({ BodyReference($0.owner, length: $0.length) }) != expected, reference?.isShared(as: expected) != true
+        {
             report.add("bodies \(id): it does not point to the record that uses it")
         }
         if try read(KeySchema.abandoned(id), in: KeySchema.system, AbandonedRecord.decode) != nil {

@@ -4,8 +4,10 @@ import KeyValueStore
 extension StateChecker {
     /// Entries of `system` that say something of records elsewhere. (That no entry is missing is checked from there.)
     mutating func checkSystem() throws(MetadataStoreFailure) {
+        let storedOutside = try read(KeySchema.outside, in: KeySchema.system, OutsideState.decode)
+        outside = storedOutside?.withoutCounts
         if let format = try read(KeySchema.format, in: KeySchema.system, FormatRecord.decode),
-            format.schemaVersion != KeySchema.schemaVersion
+            format.schemaVersion != (outside == nil ? KeySchema.schemaVersion : KeySchema.outsideSchemaVersion)
         {
             report.add("system: the schema version is \(format.schemaVersion)")
         }
@@ -36,11 +38,13 @@ extension StateChecker {
                 _ = try checker.read(key, in: KeySchema.system, AbandonedRecord.decode)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
-                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key)
+                !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key),
+                try !checker.checkOutside(key)
             {
                 checker.report.add("system \(Self.hex(key)): its kind is unknown")
             }
         }
+        if outside != storedOutside { report.add("system: the counters of the outside stores do not match their records") }
         if cursorCount > CursorLimits.countMax { report.add("system: there are too many cursors") }
         let access = try read(KeySchema.accessState, in: KeySchema.system, AccessStateRecord.decode)
         if access?.byteCount ?? 0 != accessByteCount { report.add("system: the access records differ from their stated size") }
@@ -196,7 +200,8 @@ extension StateChecker {
     /// be named rightly. Only if not, each is asked (which may read a large manifest once for each of its bodies).
     mutating func checkBodies() throws(MetadataStoreFailure) {
         var bodyCount = 0
-        try forEach(in: KeySchema.bodies, BodyReference.decode) { (_, _, reference) throws(MetadataStoreFailure) in
+        try forEach(in: KeySchema.bodies, BodyReference.decode) { (checker, key, reference) throws(MetadataStoreFailure) in
+            checker.checkPlace(key, reference)
             if case .versions(let count) = reference.owner { bodyCount += Int(clamping: count) } else { bodyCount += 1 }
         }
         guard bodyCount != neededBodyCount else { return }

@@ -39,6 +39,8 @@ package struct StateChecker<Reader: KeyValueReader> {
     var coordination: CoordinationState?
     /// As `checkBuckets` found them.
     var buckets: [BucketID: (name: String, owner: String)] = [:]
+    /// With the counters that `checkSystem` has added up from the records.
+    var outside: OutsideState?
     var ledger = CountLedger()
 
     /// - Parameter pause: is called between two records, and may take its time. When it returns false, the check throws `.closed`.
