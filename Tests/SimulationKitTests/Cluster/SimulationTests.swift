@@ -81,6 +81,17 @@ struct SimulationTests {
         #expect(CoordinationEvent.allCases.filter { total.coordinationEvents[$0] == nil } == [])
     }
 
+    @Test("Runs with outside stores write, move, claim, restore and collect")
+    func outside() throws {
+        var total = SimulationStatistics()
+        for seed in 1...40 as ClosedRange<UInt64> where total.outsideEvents.count < OutsideEvent.allCases.count {
+            let result = Simulation(SimulationSettings(seed: seed, scenario: try #require(Scenario.named("outside")))).run()
+            #expect(result.violation == nil, "seed \(seed): \(result.violation.map { "\($0)" } ?? "")")
+            total.add(result.statistics)
+        }
+        #expect(OutsideEvent.allCases.filter { total.outsideEvents[$0] == nil } == [])
+    }
+
     @Test("A run with bodies does all that can be done with them")
     func bodies() throws {
         var total = SimulationStatistics()

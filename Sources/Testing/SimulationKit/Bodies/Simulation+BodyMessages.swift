@@ -66,8 +66,8 @@ extension Simulation {
             let clock = node.clockReading(at: now)
             for stream in streams { process.bodies?.receptions[key(stream)]?.incoming.confirm(at: clock) }
         case .discard(let ids): process.bodies?.ledger.discard(ids)
-        // Who asks that prepares a restore: operators of simulated clusters do not.
-        case .holds, .held: break
+        // Simulated restores and moves look at the members' disks directly.
+        case .holds, .keeps, .held: break
         case .accepted(let stream, let byteCount):
             change(stream, node, process) { $0.accepted(byteCount, by: sender, at: node.clockReading(at: now)) }
         case .durable(let stream): change(stream, node, process) { $0.durable(on: sender) }

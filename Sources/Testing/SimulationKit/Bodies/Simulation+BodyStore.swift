@@ -14,13 +14,15 @@ extension Simulation {
     }
 
     func delete(_ ids: [BodyID], _ node: SimulatedNode) throws(InvariantViolation) {
-        for id in ids where node.bodies.removeValue(forKey: id) != nil {
+        for id in ids where node.bodies[id] != nil {
+            if node.process?.machine.outside != nil, (try? node.reader.needsFile(of: id)) ?? true { continue }
+            node.bodies[id] = nil
             if settings.hasRestores { tally.count(.restoredFilesStay) }
             try checker?.bodies.deleted(id, on: node.number)
         }
     }
 
-    /// How long each is that the node's state names; nil for one that it does not name.
+    /// How long each is that the node's state names; nil for one that it does not name, or that is not local.
     func lengths(of ids: [BodyID], on node: SimulatedNode) throws(InvariantViolation) -> [UInt64?] {
         let snapshot = node.store.makeSnapshot()
         var lengths: [UInt64?] = []
@@ -28,7 +30,7 @@ extension Simulation {
             for id in ids {
                 let reference = try StoredRecords.read(
                     snapshot, KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)
-                lengths.append(reference?.length)
+                lengths.append(reference?.isLocal == true ? reference?.length : nil)
             }
         } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot read what it names: \(error)") }
         return lengths
@@ -49,9 +51,11 @@ extension Simulation {
         }
     }
 
+    func hasMovedOut(_ id: BodyID, on node: SimulatedNode) -> Bool { (try? node.reader.bodyReference(id))?.isLocal == false }
+
     /// A client reads a body: what is not here is asked for at once.
     func readBody(_ body: StoredBody, _ node: SimulatedNode) {
-        guard node.bodies[body.id]?.isDamaged ?? true else { return }
+        guard node.bodies[body.id]?.isDamaged ?? true, !hasMovedOut(body.id, on: node) else { return }
         node.process?.bodies?.ledger.suspectLoss(of: body, isUrgent: true)
     }
 

@@ -81,7 +81,8 @@ extension Simulation {
             return .references(Array(bodies.prefix(8)), process.machine.appliedIndex)
         case .listOrphans(let isFirst):
             if isFirst { return .moreFiles(examinedCount: node.bodies.count) }
-            let files = node.bodies.keys.sorted()
+            try delete(node.bodies.keys.sorted().filter { hasMovedOut($0, on: node) }, node)
+            let files = node.bodies.keys.sorted().filter { !hasMovedOut($0, on: node) }
             // The scrub has been round, too.
             for id in files where node.bodies[id]?.isDamaged == true { process.bodies?.ledger.suspect(id) }
             return .orphans(zip(files, try lengths(of: files, on: node)).filter { $0.1 == nil }.map(\.0), isRestoring: false)

@@ -72,6 +72,7 @@ extension Simulation {
                 reconnectAll()
             }
             guard now < deadline else {
+                try ensure(.onlyNamedKeysStay, outside.oracle.obstacle != obstacle, obstacle)
                 throw InvariantViolation(
                     bodyObstacle == obstacle ? .bodiesAreAsReferenced : .convergesWhenHealed,
                     "\(Self.convergenceMicroseconds / 1_000_000) s after healing: \(obstacle)")
@@ -145,6 +146,7 @@ extension Simulation {
             let newest = newestConfiguration ?? Configuration()
             return "nobody leads; voters \(newest.voters) and \(newest.outgoingVoters), learners \(newest.learners)"
         }
+        if let obstacle = outside.oracle.obstacle { return obstacle }
         let members = newestConfiguration?.members ?? []
         // The keeper of a removed node asks on for as long as the node cannot learn that it was removed.
         let calls = workload.calls.filter {
@@ -354,6 +356,6 @@ extension Simulation {
             lines.append("node \(node.number), \(summary(node)):")
             lines += trace.lines(of: node.number).map { "  " + $0 }
         }
-        return lines
+        return lines + outside.oracle.lines
     }
 }

@@ -229,6 +229,7 @@ extension Simulation {
             promotionGapCountMax: Self.promotionGapCountMax, tally: tally)
         if settings.hasControls { checker?.controls = controls.oracle }
         if settings.hasCoordination { checker?.coordination = coordination.oracle }
+        if settings.hasOutside { checker?.outside = outside.oracle }
     }
 
     /// A node has made the genesis its state, durably: the first to do so says what it is.

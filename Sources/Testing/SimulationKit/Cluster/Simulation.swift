@@ -43,6 +43,7 @@ package final class Simulation {
     var restores = SimulatedRestores()
     var controls: SimulatedControls
     var coordination: SimulatedCoordination
+    var outside: SimulatedOutside
     var turnRandom: SeededRandom
     var upgradeRandom: SeededRandom
     var faultCount = 0
@@ -63,6 +64,7 @@ package final class Simulation {
         restoreRandom = SeededRandom(seed: settings.seed ^ 0x5265_7374_6f72_6573)
         controls = SimulatedControls(seed: settings.seed, tally: tally)
         coordination = SimulatedCoordination(seed: settings.seed, tally: tally)
+        outside = SimulatedOutside(seed: settings.seed, tally: tally)
         turnRandom = SeededRandom(seed: settings.seed ^ 0x54_7572_6e73)
         upgradeRandom = SeededRandom(seed: settings.seed ^ 0x5570_6772_6164_6573)
         workload = Workload(clientCount: settings.clientCount, settings: settings, random: random.fork())
@@ -82,6 +84,7 @@ package final class Simulation {
         statistics.evaluations = tally.counts
         statistics.controlEvents = controls.oracle.events
         statistics.coordinationEvents = coordination.oracle.events
+        statistics.outsideEvents = outside.oracle.events
         // Waiting tasks refer to the simulation, and would keep it in memory.
         (queue, workload.calls) = (EventQueue(), [:])
         return SimulationResult(
@@ -112,6 +115,7 @@ package final class Simulation {
         if settings.hasRestores { scheduleRestoreTurn() }
         if settings.hasControls { scheduleLifecycleTurn() }
         if settings.hasCoordination { coordinationTurn() }
+        if settings.hasOutside { try resume(outsideTurn) }
         if settings.oldVersion != nil { scheduleUpgrade() }
     }
 

@@ -60,6 +60,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var tooNewCount = 0
     package var controlEvents: [ControlEvent: Int] = [:]
     package var coordinationEvents: [CoordinationEvent: Int] = [:]
+    package var outsideEvents: [OutsideEvent: Int] = [:]
     package var evaluations = InvariantCounts()
 
     package init() {}
@@ -96,6 +97,12 @@ package struct SimulationStatistics: Hashable, Sendable {
         return "; " + CoordinationEvent.allCases.map { "\($0.rawValue) \(coordinationEvents[$0] ?? 0)" }.joined(separator: ", ")
     }
 
+    /// Of outside stores, likewise.
+    package var outside: String {
+        guard !outsideEvents.isEmpty else { return "" }
+        return "; " + OutsideEvent.allCases.map { "\($0.rawValue) \(outsideEvents[$0] ?? 0)" }.joined(separator: ", ")
+    }
+
     package mutating func add(_ other: SimulationStatistics) {
         let counts: [WritableKeyPath<Self, Int>] = [
             \.eventCount, \.committedCount, \.leaderCount, \.faultCount, \.restartCount, \.installCount, \.rebuildCount,
@@ -107,6 +114,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         virtualMicroseconds += other.virtualMicroseconds
         evaluations.add(other.evaluations)
         coordinationEvents.merge(other.coordinationEvents, uniquingKeysWith: +)
+        outsideEvents.merge(other.outsideEvents, uniquingKeysWith: +)
         controlEvents.merge(other.controlEvents, uniquingKeysWith: +)
     }
 }

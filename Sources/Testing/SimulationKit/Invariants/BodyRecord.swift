@@ -2,7 +2,7 @@ import BodyIdentity
 import MetadataState
 import Raft
 
-/// Who has made which bodies durable, and which the committed state names: invariants 27 to 29.
+/// Who has made which bodies durable, and which the committed state names: invariants 27 to 29, and 52.
 ///
 /// What a disk has lost by a fault counts as held: how many may be lost is the simulation's to bound, and what the promise is about.
 struct BodyRecord {
@@ -11,6 +11,8 @@ struct BodyRecord {
     private(set) var named: [BodyID: UInt64] = [:]
     /// Once, and never again.
     private var released: Set<BodyID> = []
+    /// Named bodies that have moved back, with the nodes that promised to keep them.
+    private var keepers: [BodyID: [Int]] = [:]
     /// Files of restores that took effect and are not settled, with where they did.
     private(set) var files: [BodyID: LogIndex] = [:]
     /// An operator has said that bodies may be lost.
@@ -24,6 +26,11 @@ struct BodyRecord {
     /// A node deletes a file of its own accord.
     mutating func deleted(_ id: BodyID, on node: Int) throws(InvariantViolation) {
         holders[id]?.remove(node)
+        if let keepers = keepers[id] {
+            // Any other node may still be applying the move out, and will fetch the body again.
+            return try tally.ensure(
+                .movesLoseNothing, !keepers.contains(node), "node \(node) deletes body \(id), which it promised to keep")
+        }
         if !named.isEmpty { tally.count(.referencedBodiesStay) }
         try ensure(.referencedBodiesStay, named[id] == nil, "node \(node) deletes body \(id), which the committed state names")
         if let index = files[id] {
@@ -41,7 +48,8 @@ struct BodyRecord {
     mutating func committed(
         _ effects: ApplyEffects, at index: LogIndex, in configuration: Configuration
     ) throws(InvariantViolation) {
-        for body in effects.referencedBodies {
+        // A body that begins to move back still has its copy, and counts once it has `returned`.
+        for body in effects.referencedBodies where !effects.needsSync {
             if !released.isEmpty { tally.count(.abandonedBodiesStayUnreferenced) }
             try ensure(
                 .abandonedBodiesStayUnreferenced, !released.contains(body.id),
@@ -57,8 +65,20 @@ struct BodyRecord {
         for id in effects.releasedBodies {
             named[id] = nil
             files[id] = nil
+            keepers[id] = nil
             released.insert(id)
         }
+    }
+
+    /// An entry has released the copy of a body that moves back.
+    mutating func returned(_ body: StoredBody, to nodes: [Int], in configuration: Configuration) throws(InvariantViolation) {
+        for half in [configuration.voters, configuration.outgoingVoters] where !half.isEmpty {
+            let count = count(of: body.id, among: half)
+            try tally.ensure(
+                .movesLoseNothing, count > half.count / 2,
+                "body \(body.id) loses its copy; of the voters \(half) only \(count) have it on disk")
+        }
+        (named[body.id], keepers[body.id]) = (body.length, nodes)
     }
 
     /// A file becomes the state: whoever lacks it has to find it until all have.

@@ -1,3 +1,4 @@
+import BodyIdentity
 import MetadataState
 import Raft
 import ReplicaCore
@@ -32,6 +33,9 @@ extension InvariantChecker {
                 try coordination?.restored(reference)
             }
             if !effects.isEmpty { try bodies.committed(effects, at: entry.index, in: configuration) }
+            for (body, keepers) in try outside?.applied(entry.index, reference) ?? [] {
+                try bodies.returned(body, to: keepers, in: configuration)
+            }
             if let replacement { try bodies.restored(replacement.file, at: entry.index, in: configuration) }
             if committed.configurations.count > count, let newest = committed.configurations.last {
                 try bodies.changed(to: newest.configuration, at: newest.since)

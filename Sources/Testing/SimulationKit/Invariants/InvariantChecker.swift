@@ -33,6 +33,8 @@ struct InvariantChecker {
     var controls: ControlsOracle?
     /// Nil in runs without leases.
     var coordination: CoordinationOracle?
+    /// Nil in runs without outside stores.
+    var outside: OutsideOracle?
     let tally: InvariantTally
 
     struct VoteKey: Hashable {

@@ -71,6 +71,7 @@ extension Simulation {
                 checkpoint: checkpoint, index: machine.appliedIndex, digest: machine.digest, values: values)
             if restores.backups.count == SimulatedRestores.backupCountMax { restores.backups.removeFirst() }
             restores.backups.append(backup)
+            if settings.hasOutside, outside.random.chance(2, in: 3) { try claim(node.reader, on: node) }
         } catch { throw InvariantViolation(.equalStates, "the state of node \(node.id) cannot be kept: \(error)") }
     }
 
@@ -156,6 +157,13 @@ extension Simulation {
         }
         if restoreRandom.chance(1, in: 10) { return fail(number) }
         if try findsLockConflict(with: restore.backup, on: node) { return fail(number) }
+        guard settings.hasOutside else { return sendFile(number) }
+        let saved = MetadataReader(InMemoryStore(checkpoint: restore.backup.checkpoint).makeSnapshot(), tier: .all)
+        try resume { try claim(saved, for: restore.attempt.id, on: node) { $0 ? self.sendFile(number) : self.fail(number) } }
+    }
+
+    private func sendFile(_ number: UInt64) {
+        guard let restore = restores.open[number] else { return }
         var takers = reach(of: restore).shuffled(using: &restoreRandom)
         switch restoreRandom.next(below: 4) {
         case 0: takers = Array(takers.prefix(restoreRandom.next(in: 0...takers.count)))

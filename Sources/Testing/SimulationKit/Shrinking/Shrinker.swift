@@ -38,6 +38,7 @@ package struct Shrinker {
             if best.settings.beginsEmpty { isSmaller = attempt { $0.beginsEmpty = false } || isSmaller }
             if best.settings.hasBodies { isSmaller = attempt { $0.hasBodies = false } || isSmaller }
             if best.settings.hasControls { isSmaller = attempt { $0.hasControls = false } || isSmaller }
+            if best.settings.hasOutside { isSmaller = attempt { $0.hasOutside = false } || isSmaller }
             if best.settings.hasCoordination { isSmaller = attempt { $0.hasCoordination = false } || isSmaller }
             if best.settings.hasSharedTurns { isSmaller = attempt { $0.hasSharedTurns = false } || isSmaller }
             if best.settings.oldVersion != nil { isSmaller = attempt { $0.oldVersion = nil } || isSmaller }

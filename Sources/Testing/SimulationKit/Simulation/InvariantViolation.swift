@@ -50,6 +50,10 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case tokensFence = 47
     case releasedBodiesArrive = 48
     case requestsApplyOnce = 49
+    case namedCopiesAreWhole = 50
+    case recordsPrecedeKeys = 51
+    case movesLoseNothing = 52
+    case onlyNamedKeysStay = 53
 
     package var title: String {
         switch self {
@@ -105,6 +109,10 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .tokensFence: "holders of a lock have different tokens, and guarded writes come in their order"
         case .releasedBodiesArrive: "every released body is delivered, and none while it is referenced"
         case .requestsApplyOnce: "a retried request takes effect at most once, and not at all if it was refused"
+        case .namedCopiesAreWhole: "every copy that a member's state or an accepted claim names is whole"
+        case .recordsPrecedeKeys: "a copy's record is committed before any of its keys is put"
+        case .movesLoseNothing: "a body that moves back is on a quorum before its copy is released, and stays there"
+        case .onlyNamedKeysStay: "a healed cluster finishes its moves, and without claims keeps only the segments that it names"
         }
     }
 }

@@ -19,11 +19,13 @@ package struct Scenario: Sendable {
     package var controlPercent = 0
     /// In so many percent of the seeds with neither there are leases, locks, external bodies and request ids.
     package var coordinationPercent = 0
+    /// In so many percent of the seeds with large bodies or restores, but no lifecycle rules or leases, there are outside stores.
+    package var outsidePercent = 0
 
     package static let all: [Scenario] = [
         Scenario(
             name: "default", summary: "anything, a different mix for each seed", faults: .everything, bodyPercent: 25,
-            restorePercent: 25, upgradePercent: 20, controlPercent: 25, coordinationPercent: 25),
+            restorePercent: 25, upgradePercent: 20, controlPercent: 25, coordinationPercent: 25, outsidePercent: 40),
         Scenario(name: "no-faults", summary: "a healthy cluster", faults: [], usesAll: true),
         Scenario(
             name: "network", summary: "messages are lost, repeated, late and out of order",
@@ -108,6 +110,13 @@ package struct Scenario: Sendable {
             name: "coordination", summary: "leases, locks, external bodies and retries while nodes fail and clocks jump",
             faults: [.kills, .powerLoss, .pauses, .partitions, .lateness, .transfers, .forcedSnapshots, .clockSteps],
             usesAll: true, nodeCounts: 3...5, restorePercent: 20, upgradePercent: 15, coordinationPercent: 100),
+        Scenario(
+            name: "outside", summary: "bodies in outside stores are written, moved, claimed and collected while nodes fail",
+            faults: [
+                .kills, .powerLoss, .crashStorms, .pauses, .partitions, .lateness, .transfers, .membership, .diskStalls,
+                .forcedSnapshots, .clockSteps,
+            ],
+            nodeCounts: 3...5, bodyPercent: 50, restorePercent: 100, outsidePercent: 100),
     ]
 
     package static let standard = all[0]

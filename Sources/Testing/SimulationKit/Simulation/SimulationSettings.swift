@@ -26,6 +26,8 @@ package struct SimulationSettings: Hashable, Sendable {
     package var hasControls: Bool
     /// More clients use leases, a lock, external bodies and request ids.
     package var hasCoordination: Bool
+    /// Bodies are written to outside stores, moved, claimed and collected.
+    package var hasOutside = false
     /// A node's loop is busy now and then, and handles several events in its next turn.
     package var hasSharedTurns: Bool
     /// The cluster version of the build that the nodes have before a rolling upgrade; nil: they have the newest from the start.
@@ -65,6 +67,8 @@ package struct SimulationSettings: Hashable, Sendable {
         // Drawn apart, too.
         var restores = SeededRandom(seed: seed ^ 0x7265_7374_6f72_6573)
         if !hasBodies, restores.chance(scenario.restorePercent, in: 100) { self.faults.insert(.restores) }
+        hasOutside =
+            (hasBodies || hasRestores) && !hasControls && !hasCoordination && bodies.chance(scenario.outsidePercent, in: 100)
     }
 
     /// Operators restore snapshot files. Not in runs with bodies, whose keeper knows nothing of it here.
@@ -98,6 +102,7 @@ extension SimulationSettings {
         lines.append("bodies \(hasBodies)")
         lines.append("controls \(hasControls)")
         lines.append("coordination \(hasCoordination)")
+        lines.append("outside \(hasOutside)")
         lines.append("shared-turns \(hasSharedTurns)")
         if let oldVersion { lines.append("upgrade-from \(oldVersion)") }
         return lines.joined(separator: "\n") + "\n"
@@ -124,6 +129,7 @@ extension SimulationSettings {
                 settings?.hasBodies = false
                 settings?.hasControls = false
                 settings?.hasCoordination = false
+                settings?.hasOutside = false
                 settings?.hasSharedTurns = false
                 settings?.oldVersion = nil
                 continue
@@ -144,6 +150,7 @@ extension SimulationSettings {
         let switches: [String: WritableKeyPath<Self, Bool>] = [
             "tiny-limits": \.hasTinyLimits, "begins-empty": \.beginsEmpty, "bodies": \.hasBodies,
             "shared-turns": \.hasSharedTurns, "controls": \.hasControls, "coordination": \.hasCoordination,
+            "outside": \.hasOutside,
         ]
         switch name {
         case "scenario":

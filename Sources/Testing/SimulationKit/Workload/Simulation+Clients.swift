@@ -154,8 +154,9 @@ extension Simulation {
 
     func clientIsFree(_ client: Int) {
         workload.clients[client] = .idle
-        // Leases need seconds to pass, so fewer of a run's events go to these clients.
-        scheduleTurn(client, settings.hasCoordination && workload.isSetUp ? 400_000 : 30_000)
+        // Leases and moves need seconds to pass, so fewer of a run's events go to these clients.
+        let isSlow = settings.hasCoordination || settings.hasOutside && !isHealing
+        scheduleTurn(client, isSlow && workload.isSetUp ? 400_000 : 30_000)
     }
 
     func completed(

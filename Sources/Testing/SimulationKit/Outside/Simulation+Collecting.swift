@@ -1,0 +1,92 @@
+import KeyValueStore
+import MetadataState
+import Raft
+import ReplicaCore
+
+/// Collectors, and the operators who take and drop claims.
+extension Simulation {
+    /// Each collector believes its own clock, however wrong, because no named or claimed copy may depend on the time.
+    func collect(in store: String, on node: SimulatedNode) throws {
+        guard let state = node.process?.machine.outside, state[store: store] != nil else { return }
+        let oracle = outside.oracle
+        let passed = node.clock.wallMilliseconds(at: now) + (isHealing ? 30 * LifecycleDay.real.milliseconds : 0)
+        let applied = healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
+        oracle.appliedByAll = max(oracle.appliedByAll, applied)
+        let round = CollectionRound(
+            store: store, lineage: state.lineage, keepMilliseconds: outside.keepMilliseconds, passed: passed,
+            appliedByAll: applied.rawValue, token: outside.random.next())
+        try drive(ReservationExpiry.steps(before: passed - 400), in: store, on: node)
+        try drive(round.steps, in: store, on: node) { report in
+            guard let report else { return }
+            if report.heldCount > 0 { oracle.count(.held) }
+            oracle.reports[store] = report.problem ?? report.waiting
+        }
+    }
+
+    // MARK: Claims
+
+    func claimOrDrop(on node: SimulatedNode) throws {
+        guard outside.random.chance(1, in: 2) else {
+            for name in droppableClaims where outside.random.chance(2, in: 3) { try drop(name, on: node) }
+            return
+        }
+        if outside.saved.isEmpty || outside.random.chance(1, in: 2) { outside.saved = outside.saved.suffix(3) + [node.reader] }
+        let saved = outside.saved
+        try claim(outside.random.pick(saved), on: node)
+    }
+
+    /// - Parameter then: gets whether all stores have accepted the claim.
+    func claim(
+        _ reader: SimulatedReader, for restore: RestoreID? = nil, on node: SimulatedNode,
+        then: @escaping (Bool) throws -> Void = { _ in }
+    ) throws {
+        guard let state = try reader.outsideState() else { return try then(true) }
+        tokenCount += 1
+        let (index, oracle) = (try reader.appliedIndex(), outside.oracle)
+        let taking =
+            restore.map { ClaimTaking(restoringAs: $0.lineage, of: state.lineages, at: index) }
+            ?? ClaimTaking(backup: "backup-\(tokenCount)", of: state.lineages, at: index)
+        outside.claims[taking.name] = .some(restore)
+        func take(in stores: ArraySlice<OutsideStoreRecord>) throws {
+            guard let store = stores.first?.name else {
+                try oracle.accepted(taking.name, of: reader)
+                return try then(true)
+            }
+            try drive(taking.steps(in: store), in: store, on: node) { isWhole in
+                if isWhole == true { return try take(in: stores.dropFirst()) }
+                if isWhole == false { oracle.count(.lateClaim) }
+                try then(false)
+            }
+        }
+        try take(in: state.stores.filter { $0.live.count > 0 }[...])
+    }
+
+    /// Those of backups, and of restores that can no longer take effect. The cluster has to drop all others itself.
+    private var droppableClaims: [String] {
+        guard let reference = checker?.reference else { return [] }
+        let keys = SimulatedOutside.stores.flatMap { outside.oracle[$0].keys }
+        return outside.claims.filter { name, restore in
+            let (asked, accepted) = ("-\(name).asked", "-\(name).accepted")
+            guard keys.contains(where: { $0.hasSuffix(asked) || $0.hasSuffix(accepted) }) else { return false }
+            guard let restore else { return true }
+            return reference.restored[restore] == nil && reference.state.restore.preparation?.restore != restore
+        }.keys.sorted()
+    }
+
+    private func drop(_ name: String, on node: SimulatedNode) throws {
+        outside.oracle.drop(name)
+        for store in SimulatedOutside.stores { try drive(OutsideClaim.drop(name), in: store, on: node) }
+    }
+
+    // MARK: Healing
+
+    func drainOutside() throws {
+        guard workload.isStopping, outside.oracle.obstacle != nil, let node = leader(), let state = outside.oracle.state else {
+            return
+        }
+        // The collector now acts as if a month had passed, which would end the movers' reservations.
+        if state.moves.count > 0 || state.jobCount > 0 { return try moveBodies(countMax: 8, on: node) }
+        if let name = droppableClaims.randomElement(using: &outside.random) { return try drop(name, on: node) }
+        try collect(in: outside.random.pick(SimulatedOutside.stores), on: node)
+    }
+}

@@ -1,0 +1,146 @@
+import BodyIdentity
+import KeyValueStore
+import MetadataState
+import Raft
+import ReplicaCore
+
+/// What a run with outside stores keeps.
+struct SimulatedOutside {
+    static let stores = ["near", "far"]
+
+    let oracle: OutsideOracle
+    var random: SeededRandom
+    /// One request in so many meets each kind of fault.
+    let faultInterval: Int
+    let keepMilliseconds: UInt64
+    /// States that were claimed once, and may be claimed again.
+    var saved: [SimulatedReader] = []
+    /// The names of the claims that operators have tried to take, each with its restore if it has one.
+    var claims: [String: RestoreID?] = [:]
+
+    init(seed: UInt64, tally: InvariantTally) {
+        random = SeededRandom(seed: seed ^ 0x4f_7574_7369_6465)
+        oracle = OutsideOracle(tally: tally)
+        faultInterval = random.pick([30, 200])
+        keepMilliseconds = random.pick([0, 300])
+    }
+}
+
+/// Writers and movers. Any node may act as the mover, on a stale state, while others do the same.
+extension Simulation {
+    func outsideTurn() throws {
+        after(isHealing ? 40...60 : 5...50) { try self.outsideTurn() }
+        if isHealing { return try drainOutside() }
+        guard workload.isSetUp, let node = anyNode(), node.pausedUntil <= now else { return }
+        let store = outside.random.pick(SimulatedOutside.stores)
+        guard node.process?.machine.outside?[store: store] != nil else {
+            let id = OutsideID(high: outside.random.next(), low: 0)
+            return log(.register(store: store, id: id, lineage: id), on: node)
+        }
+        switch outside.random.next(below: 16) {
+        case 0..<4: writeOutside(to: store, on: node)
+        case 4..<6:
+            let place: BodyPlace = settings.hasBodies && outside.random.chance(1, in: 2) ? .local : .store(store)
+            let bucket = outside.random.pick(Workload.buckets)
+            log(.place(bucket: bucket, place, move: true), on: node)
+        case 6..<12: try moveBodies(countMax: 3, on: node)
+        case 12: try claimOrDrop(on: node)
+        default: try collect(in: store, on: node)
+        }
+    }
+
+    private func writeOutside(to store: String, on node: SimulatedNode) {
+        tokenCount += 1
+        let id = BodyID(origin: 0, sequence: tokenCount).bornOutside
+        // A body that can move back must be small, because the nodes fetch it in tiny pieces.
+        let unit = settings.hasBodies ? BodyTimes.pieceByteCount : OutsideSegments.contentByteCount
+        let body = StoredBody(id: id, length: unit * UInt64(outside.random.next(in: 1...3)))
+        let object = KeyedHistory.Object(bucket: Workload.plainBucket, key: "outside\(outside.random.next(below: 3))")
+        let put = Action.put(object, value: id.sequence, condition: outside.random.chance(1, in: 8) ? .absent : .none)
+        let action: Action = outside.random.chance(1, in: 8) ? .putMoving : put
+        guard let payload = action.payload(number: id.sequence, body: body) else { return }
+        makeCopy(of: body, in: store, forMove: false, on: node) { [self] _ in
+            propose(payload, on: node) { [self] result in
+                if result == nil { log(.discard(id), on: node) }
+                if result == .failure(.lapsedReservation) { outside.oracle.count(.lapsed) }
+            }
+        }
+    }
+
+    private func makeCopy(
+        of body: StoredBody, in store: String, forMove: Bool, on node: SimulatedNode, then: @escaping (OutsideCopy) -> Void
+    ) {
+        guard let lineage = node.process?.machine.outside?.lineage else { return }
+        let (nonce, oracle) = (outside.random.next(), outside.oracle)
+        func put(_ segment: UInt64, of copy: OutsideCopy) {
+            guard segment < OutsideSegments(length: body.length).count else { return soon(on: node) { then(copy) } }
+            if segment == 2 { log(.renew(copy), on: node) }
+            askStore(
+                from: node, { try oracle.put(copy.key(segment: segment), in: store) },
+                then: { $0 == nil ? self.log(.release([copy]), on: node) : put(segment + 1, of: copy) })
+        }
+        log(.reserve(body.id, store: store, lineage: lineage, nonce: nonce, forMove: forMove), on: node) { birth in
+            if let birth { put(0, of: OutsideCopy(store: store, lineage: lineage, nonce: nonce, body: body.id, birth: birth)) }
+        }
+    }
+
+    // MARK: Moving
+
+    func moveBodies(countMax: Int, on node: SimulatedNode) throws {
+        let reader = node.reader
+        for placement in try reader.placements() where placement.job != nil {
+            log(.advanceJob(bucket: placement.bucket), on: node)
+        }
+        for move in try reader.moves(after: nil, countMax: .max).shuffled(using: &outside.random).prefix(countMax) {
+            let isWhole = try reader.bodyReference(move.body.id)?.copy.map {
+                outside.oracle.isWhole($0, length: move.body.length)
+            }
+            if isWhole ?? (node.bodies[move.body.id]?.isDamaged == false) { advance(MoveAttempt(move), on: node) }
+        }
+    }
+
+    private func advance(_ attempt: MoveAttempt, on node: SimulatedNode) {
+        func next(_ change: (inout MoveAttempt) -> Void) {
+            var attempt = attempt
+            change(&attempt)
+            soon(on: node) { [attempt] in self.advance(attempt, on: node) }
+        }
+        let body = attempt.move.body
+        switch attempt.step {
+        case .copy:
+            if let store = attempt.move.target.store {
+                return makeCopy(of: body, in: store, forMove: true, on: node) { made in next { $0.copied(to: made) } }
+            }
+            uploadFiles(of: body, from: node)
+            next { $0.copied(to: nil) }
+        case .readBack(let copy): if outside.oracle.isWhole(copy, length: body.length) { next { $0.verified() } }
+        case .propose(let change): log(change, on: node) { reply in if let reply { next { $0.applied(reply: reply) } } }
+        case .confirm(let index):
+            after(1...30, on: node) { [self] in
+                let keepers = reachableMembers(from: node).filter {
+                    $0.bodies[body.id] != nil && $0.process?.machine.appliedIndex ?? .zero >= LogIndex(index)
+                }
+                outside.oracle.keepers[index] = keepers.map(\.number)
+                // They may be too few, which the log must notice.
+                next { $0.confirmed(by: keepers.map(\.id.rawValue)) }
+            }
+        case .done, .overtaken: break
+        }
+    }
+
+    private func reachableMembers(from node: SimulatedNode) -> [SimulatedNode] {
+        let members = node.process?.replica.local.core.configuration.members ?? []
+        return members.compactMap { self.node($0) }.filter { !$0.isWiped && ($0 === node || canTalk(node, $0)) }
+    }
+
+    /// The upload may reach any of the members, or none. Only the confirmation counts.
+    private func uploadFiles(of body: StoredBody, from node: SimulatedNode) {
+        for member in reachableMembers(from: node) where !member.isDiskFull && (isHealing || outside.random.chance(3, in: 4)) {
+            member.process?.bodies?.ledger.receptionBegan(body.id)
+            after(0...3, on: member) {
+                self.put(body, member)
+                member.process?.bodies?.ledger.receptionEnded(body.id, isStored: true)
+            }
+        }
+    }
+}
