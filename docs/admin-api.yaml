@@ -632,7 +632,7 @@ components:
         default_retention: { $ref: "#/components/schemas/DefaultRetention" }
         encryption: { type: string, enum: [SSE-S3, SSE-KMS], description: "The default encryption." }
         encryption_key: { type: string }
-        place: { type: string, description: "The outside store that gets its new large bodies." }
+        place: { type: string, description: "The outside store that gets its new large bodies, or `local` if that is the bucket's own place." }
         quota: { $ref: "#/components/schemas/Quota" }
         account_quota: { $ref: "#/components/schemas/Quota" }
         lifecycle: { $ref: "#/components/schemas/LifecycleBucket" }
@@ -950,6 +950,7 @@ components:
         bucket: { type: string }
         place: { type: string, description: "`local`, `default` or the name of a store." }
         effective: { type: string, description: "The same, with `default` resolved." }
+        skipped: { type: array, items: { type: string }, description: "After a move by default: the buckets that have a place of their own." }
         moves: { $ref: "#/components/schemas/Moves" }
     PlaceChange:
       type: object
@@ -958,6 +959,7 @@ components:
       properties:
         in: { type: string, description: "`local`, the name of a store, or for a bucket `default`." }
         move: { type: boolean, description: "Also move all existing bodies, whatever their storage class." }
+        from: { type: string, description: "With `move`: `local` or the name of a store. Only bodies that are there or queued to go there are moved." }
     StoreCheck:
       type: object
       required: [store, ok, steps]
@@ -996,12 +998,13 @@ components:
         object: { type: string, description: "As bucket/key, if it is known." }
     Claims:
       type: object
-      required: [lineages, claims]
+      required: [lineages, claims, problems]
       additionalProperties: false
       properties:
         lineage: { type: string, description: "This cluster's own." }
         lineages: { type: array, items: { $ref: "#/components/schemas/Lineage" } }
         claims: { type: array, items: { $ref: "#/components/schemas/Claim" } }
+        problems: { type: array, items: { type: string }, description: "The error of each store that could not be listed. Unless this is empty, the lists are incomplete." }
     Lineage:
       type: object
       required: [lineage, store, role]
@@ -1147,6 +1150,7 @@ components:
             - NotTakenOver
             - Refused
             - ServiceUnavailable
+            - OutsideStore
             - SlowDown
             - SnapshotFailed
             - StorageFull

@@ -53,6 +53,9 @@ def store(node):
     ("bucket place --default --in default", 64, "must be 'local' or"),
     ("bucket place --default --in fra", 1, "no outside store 'fra'; it has far"),
     ("bucket place --bucket absent --in far", 1, "NoSuchBucket"),
+    ("bucket place --default --in local --from far", 64, "requires --move"),
+    ("bucket place --default --in far --move --from far", 64, "the same place"),
+    ("bucket place --default --in local --move --from fra", 1, "no outside store 'fra'"),
     ("store scrub fra", 1, "NoSuchStore"),
     ("store drop-claim monday", 64, "--yes"),
     ("store drop-claim monday --yes", 1, "NoSuchClaim"),
@@ -77,13 +80,13 @@ def test_a_move_by_default_is_shown_until_it_ends_and_a_scrub_finds_its_loss(nod
     fill(node, "follows", "stays")
     place(node, "stays", "local")
     with far.proxy.fault("slow", method="PUT", part="/bodies/") as held:
-        run(node, "bucket place --default --in far --move --no-wait")
+        assert "skipped: stays" in run(node, "bucket place --default --in far --move --no-wait").out
         held.wait()
         assert "Moves: 1 pending (200.0 kB)" in run(node, "bucket place --bucket follows").out
         assert outside_metric(node, "moves_pending_bytes") == len(BODY)
     assert "have been moved" in place(node, "follows", "default", move=True).out
     assert store(node)["live"] == {"copies": 1, "bytes": len(BODY)}
-    assert [bucket.get("place") for bucket in ask(node, "GET", "/buckets")[1]["buckets"]] == ["far", None]
+    assert [bucket.get("place") for bucket in ask(node, "GET", "/buckets")[1]["buckets"]] == ["far", "local"]
 
     for key in far.segments():
         far.delete(key)
@@ -126,19 +129,32 @@ def test_the_cluster_knows_of_a_node_that_lacks_a_store(own_cluster, outside):
 def test_a_single_node_gives_up_a_store_that_is_lost(own_cluster, outside, make_outside, tmp_path):
     cluster = own_cluster(count=1)
     node = cluster.nodes[0]
-    reconfigure(cluster, node, stores_section(outside), engine="local")
+    good = make_outside().settings(name="good")
+    reconfigure(cluster, node, stores_section(outside, good), engine="local")
     fill(node, "kept", "lost")
     place(node, "lost", "far", move=True)
+    place(node, None, "good", move=True)
+    claim = run(node, f"metadata snapshot create --path {tmp_path}/old.snap --output json").document["claim"]
+    delete_old = f"metadata snapshot delete --path {tmp_path}/old.snap --yes"
 
-    reconfigure(cluster, node, stores_section(make_outside()), engine="local")
+    reconfigure(cluster, node, stores_section(make_outside(), good), engine="local")
     assert "lacks this cluster's marker" in run(node, "store check far", 1).out
-    assert "still moving" in run(node, "bucket place --bucket lost --in local --move --timeout 1", 2).err
+    claims = run(node, "store claims", 69)
+    assert claim in claims.out
+    for failed in (claims, run(node, delete_old, 69)):
+        assert "far lacks this cluster's marker" in failed.err.splitlines()[0]
+    assert "retried" not in run(node, "bucket place --default --in local --move --from far --no-wait").out
+    wait_until(lambda: "Moves: none" in run(node, "store list").out, 30, "the job ends")
+    run(node, "bucket place --bucket kept --in local --move --from far")
+    assert ask(node, "GET", "/stores")[1]["stores"][1]["live"]["copies"] == 1
+    assert "still moving" in run(node, "bucket place --bucket lost --in local --move --from far --timeout 1", 2).err
     backup = run(node, f"metadata snapshot create --path {tmp_path}/rest.snap --with-data --skip-lost --output json")
     assert [(each["bucket"], each["key"]) for each in backup.document["lost"]] == [("lost", "large")]
     assert store(node)["needed"]
     assert node.client().request("DELETE", "/lost/large").status == 204
     assert not store(node)["needed"]
 
-    reconfigure(cluster, node, "", engine="local")
-    assert "problem" not in store(node)
+    reconfigure(cluster, node, stores_section(good), engine="local")
+    assert "Problem" not in run(node, "store list").out
+    run(node, delete_old)
     assert node.client().request("GET", "/kept/large").body == BODY

@@ -73,6 +73,8 @@ package struct PlaceDocument: Codable, Sendable {
     package var place: String
     package var effective: String
     package var moves: MovesDocument
+    /// The buckets that a move by default has left out, because they have a place of their own.
+    package var skipped: [String]?
 
     package init(bucket: String?, place: String, effective: String, moves: MovesDocument) {
         (self.bucket, self.place, self.effective, self.moves) = (bucket, place, effective, moves)
@@ -82,13 +84,14 @@ package struct PlaceDocument: Codable, Sendable {
 package struct PlaceChange: Encodable, Sendable {
     private enum CodingKeys: String, CodingKey {
         case place = "in"
-        case move
+        case move, from
     }
 
     package var place: String
     package var move: Bool
+    package var from: String?
 
-    package init(in place: String, move: Bool) { (self.place, self.move) = (place, move) }
+    package init(in place: String, move: Bool, from: String? = nil) { (self.place, self.move, self.from) = (place, move, from) }
 }
 
 /// `POST /stores/{id}/check`.
@@ -158,6 +161,13 @@ package struct ClaimsDocument: Codable, Sendable {
     package var lineage: String?
     package var lineages: [Lineage] = []
     package var claims: [Claim] = []
+    /// One for each store that could not be listed.
+    package var problems: [String] = []
 
     package init() {}
+}
+
+extension AdminErrorDocument {
+    /// The code of a failure that is an outside store's and not the node's.
+    package static let outsideStore = "OutsideStore"
 }

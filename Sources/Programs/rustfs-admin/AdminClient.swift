@@ -25,6 +25,7 @@ struct AdminClient: Sendable {
     func ask(_ method: HTTPMethod, _ path: String, body: [UInt8]? = nil, seconds: Int) async throws(AdminFailure) -> [UInt8] {
         var reasons: [(String, String)] = []
         var areAllForeign = true
+        var storeFailure: AdminFailure?
         for endpoint in endpoints {
             let answer: WebRequest.Answer
             do throws(WebFailure) { answer = try await request(endpoint, method, path, body, seconds).send() } catch {
@@ -39,8 +40,12 @@ struct AdminClient: Sendable {
                 continue
             }
             if answer.status == 200 { return answer.body }
-            guard let document = try? AdminJSON.decode(AdminErrorDocument.self, answer.body) else {
+            guard var document = try? AdminJSON.decode(AdminErrorDocument.self, answer.body) else {
                 throw Self.failure(answer, at: endpoint)
+            }
+            // Released servers answer an unknown route with these words and no code of its own.
+            if answer.status == 404, document.message.hasPrefix("There is no such page") {
+                document.message = "The node at \(endpoint) runs an older release, which lacks this command. Upgrade it first."
             }
             // Such a node has done nothing; another one may be able to.
             guard answer.status == 503 else {
@@ -49,7 +54,9 @@ struct AdminClient: Sendable {
             }
             areAllForeign = false
             reasons.append(("\(endpoint)", document.message))
+            if document.code == AdminErrorDocument.outsideStore { storeFailure = .answered(status: 503, document) }
         }
+        if let storeFailure { throw storeFailure }
         throw areAllForeign ? .badAnswer(reasons.map { "\($0.0): \($0.1)" }.joined(separator: "\n")) : .unavailable(reasons)
     }
 

@@ -25,7 +25,7 @@ extension OutsideDocument {
             }
             if let scrub = store.scrub { notes.append(scrub.line) }
         }
-        notes += ["Default place: \(defaultPlace)", "Cache: \(cache.text)"]
+        notes += ["Health and latency are as seen by this node.", "Default place: \(defaultPlace)", "Cache: \(cache.text)"]
         notes += moves.lines
         if !inCharge { notes.append("The leader moves, deletes and scrubs bodies. Ask it for problems with that work.") }
         return table.lines + [""] + notes

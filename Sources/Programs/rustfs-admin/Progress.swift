@@ -73,13 +73,15 @@ extension AdminCommand {
     /// - Parameter look: requests the path. It returns the answer, and a line of progress for as long as the job runs.
     /// - Returns: the last answer.
     func follow<Answer>(
-        _ activity: String, at path: String, _ look: (String) async throws(AdminFailure) -> (Answer, progress: String?)
+        _ activity: String, at path: String, shownBy command: String? = nil,
+        _ look: (String) async throws(AdminFailure) -> (Answer, progress: String?)
     ) async throws(AdminFailure) -> Answer {
         let end = ContinuousClock.now + .seconds(seconds(otherwise: 24 * 3600))
         while true {
             let (answer, progress) = try await look(path)
             guard progress == nil || ContinuousClock.now < end else {
-                throw .unknown("Timed out while the node is still \(activity). GET \(path) reports its progress.")
+                let source = command ?? "GET \(path)"
+                throw .unknown("Timed out while the node is still \(activity). \(source) reports its progress.")
             }
             Console.redraw(progress ?? "")
             if progress == nil { return answer }

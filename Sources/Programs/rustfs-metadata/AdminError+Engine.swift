@@ -13,7 +13,7 @@ extension AdminError {
             self.init(.gatewayTimeout, AdminErrorDocument.unknownOutcome, "\(told.message) \(advice)")
         } else if error.code == .outsideStore {
             // Unlike a client, an operator is told the store's address and its answer.
-            self.init(told.httpStatus, told.code, error.sentence)
+            self.init(told.httpStatus, AdminErrorDocument.outsideStore, error.sentence)
         } else {
             self.init(told.httpStatus, told.code, told.message)
         }

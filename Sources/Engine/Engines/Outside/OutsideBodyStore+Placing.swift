@@ -7,7 +7,10 @@ extension OutsideBodyStore {
     /// - Parameters:
     ///   - name: a store, `local`, or for a bucket `default`.
     ///   - move: moves the bucket's existing bodies there too.
-    package func place(_ bucket: BucketReference?, in name: String, move: Bool) async throws(EngineError) {
+    ///   - source: limits the move to the bodies that are in this place or queued to it.
+    package func place(
+        _ bucket: BucketReference?, in name: String, move: Bool, from source: BodyPlace? = nil
+    ) async throws(EngineError) {
         let engine = try engine()
         let choices = settings.stores.map(\.name) + (bucket == nil ? ["local"] : ["local", "default"])
         guard choices.contains(name) else {
@@ -18,8 +21,8 @@ extension OutsideBodyStore {
         guard try await engine.hasOutsideStores() else { throw .olderMembers }
         let place: BodyPlace? = name == "default" ? nil : name == "local" ? .local : .store(name)
         if let store = place?.store { _ = try await verifiedStore(store, afresh: true) }
-        let change = bucket.map { OutsideChange.place(bucket: $0.name, place, move: move) } ?? .placeDefault(place ?? .local)
-        _ = try await engine.write(change)
+        let change = bucket.map { OutsideChange.place(bucket: $0.name, place, move: move, from: source) }
+        _ = try await engine.write(change ?? OutsideChange.placeDefault(place ?? .local))
     }
 
     func makeWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
@@ -50,6 +53,7 @@ extension OutsideBodyStore {
     ) async throws(EngineError) -> OutsideWriter {
         let engine = try engine()
         _ = try await verifiedStore(name)
+        try await store(named: name).requireSuitableBucket()
         guard let lineage = try engine.publication.view().outside?.lineage else { throw Self.replaced }
         let (nonce, start) = (UInt64.random(in: 0...UInt64.max), ContinuousClock.now)
         let birth = try await engine.prepareWrite(.reserve(id, store: name, lineage: lineage, nonce: nonce, forMove: forMove))

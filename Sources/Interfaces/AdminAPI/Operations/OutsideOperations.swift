@@ -58,7 +58,8 @@ extension AdminRoute {
             .POST, path, action: "set-place", hasBody: true,
             event: { call, _ in
                 guard let change = try? PlaceChange(call.body) else { return nil }
-                let target = "in=\(change.place.prefix(128)) move=\(change.move)"
+                let source = change.from.map { " from=\($0.prefix(128))" } ?? ""
+                let target = "in=\(change.place.prefix(128)) move=\(change.move)\(source)"
                 return AuditEvent(action: "set-place", target: target, isCommand: true)
             }
         ) { call throws(AdminError) in
@@ -73,7 +74,8 @@ extension AdminRoute {
 
 extension PlaceChange {
     fileprivate init(_ body: [UInt8]) throws(AdminError) {
-        let fields = try RequestFields(body, known: ["in", "move"])
-        self.init(in: try fields.text("in"), move: try fields.flag("move") ?? false)
+        let fields = try RequestFields(body, known: ["in", "move", "from"])
+        self.init(in: try fields.text("in"), move: try fields.flag("move") ?? false, from: try fields.textIfAny("from"))
+        guard move || from == nil else { throw .malformed("'from' requires 'move'.") }
     }
 }

@@ -35,7 +35,7 @@ extension LifecycleConfiguration {
         throw S3Error(
             "InvalidStorageClass", .badRequest,
             "This server has no store for the storage class \(storageClass.prefix(64)). Remove the transition from the rule, "
-                + "or set this storage_class on a store in the server's configuration.")
+                + "or use a class such as STANDARD_IA that is a store's storage_class in the server's configuration.")
     }
 }
 

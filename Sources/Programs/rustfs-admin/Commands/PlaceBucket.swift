@@ -6,7 +6,7 @@ struct PlaceBucket: AdminCommand {
         commandName: "place", abstract: "Show or choose where a bucket keeps its large bodies.",
         discussion: """
             A store must pass `store check` first, which this command runs. Objects stay readable while they move, \
-            and a move continues if you interrupt the command.
+            and a move continues if you interrupt the command. If it stalls, run `store list` against the leader.
             """)
 
     /// Long enough for an election or a restart.
@@ -26,6 +26,9 @@ struct PlaceBucket: AdminCommand {
     @Flag(help: "Also move the existing bodies, whatever their storage class, and wait until they have arrived.")
     var move = false
 
+    @Option(help: "With --move, move only the bodies that are in this store (or 'local'), or on their way to it.")
+    var from: String?
+
     @Flag(help: "With --move, return as soon as the move has started.")
     var noWait = false
 
@@ -33,12 +36,15 @@ struct PlaceBucket: AdminCommand {
         guard isDefault == (bucket == nil) else { throw .usage("Specify either --bucket or --default.") }
         guard place != nil || !move else { throw .usage("--move requires --in, to say where the bodies go.") }
         guard move || !noWait else { throw .usage("--no-wait requires --move.") }
+        guard move || from == nil else { throw .usage("--from requires --move.") }
         let name = try bucket?.whole()
         let path = name.map { "/buckets/\($0)/place" } ?? "/default-place"
-        let change = place.map { AdminJSON.encode(PlaceChange(in: $0, move: move)) }
+        let change = place.map { AdminJSON.encode(PlaceChange(in: $0, move: move, from: from)) }
         var state: PlaceDocument = try await document(
             client, path, posting: change, secondsDefault: change == nil ? 60 : StoreCommands.secondsDefault)
+        let skipped = state.skipped
         if move, !noWait { state = try await arrival(from: state, at: path, client) }
+        state.skipped = skipped
 
         let target = state.effective == PlaceDocument.local ? "the nodes' disks" : "the outside store \(state.effective)"
         let reason = name == nil || state.place == PlaceDocument.byDefault ? " by default" : ""
@@ -47,7 +53,12 @@ struct PlaceBucket: AdminCommand {
         if !state.moves.isDone {
             lines += state.moves.lines
         } else if change != nil {
-            lines.append(move ? "The existing ones have been moved there." : "To move the existing ones too, add --move.")
+            let source = from.map { " from \($0)" } ?? ""
+            lines.append(
+                move ? "The existing ones\(source) have been moved there." : "To move the existing ones too, add --move.")
+        }
+        if let skipped, !skipped.isEmpty {
+            lines.append("Buckets with a place of their own were skipped: \(skipped.joined(separator: ", "))")
         }
         connection.output.show(json: AdminJSON.encode(state), lines: lines)
     }
@@ -58,7 +69,7 @@ struct PlaceBucket: AdminCommand {
         var (state, total) = (first, first.moves.pendingBytes)
         var (answered, noted) = (ContinuousClock.now, ContinuousClock.now)
         var hasWarned = false
-        return try await follow("moving bodies", at: path) {
+        return try await follow("moving bodies", at: path, shownBy: "`rustfs-admin store list`") {
             (path: String) async throws(AdminFailure) -> (PlaceDocument, progress: String?) in
             do throws(AdminFailure) {
                 state = try await document(client, path)

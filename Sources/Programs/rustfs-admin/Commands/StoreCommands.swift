@@ -90,11 +90,13 @@ struct StoreCommands: ParsableCommand {
                 let index = claim.index == 0 ? "owner" : claim.accepted ? "\(claim.index)" : "\(claim.index) (unfinished)"
                 table.add([claim.name, claim.store, claim.lineage, index])
             }
-            var lines = all.claims.isEmpty ? ["There are no claims."] : table.lines
+            var lines = all.claims.isEmpty && all.problems.isEmpty ? ["There are no claims."] : table.lines
             var lineages = TextTable([("LINEAGE", .left), ("STORE", .left), ("ROLE", .left)])
             for each in all.lineages { lineages.add([each.lineage, each.store, each.role]) }
             if !all.lineages.isEmpty { lines += [""] + lineages.lines }
             connection.output.show(json: AdminJSON.encode(all), lines: lines)
+            for problem in all.problems { Console.warn("rustfs-admin: \(problem) Its claims are not listed.") }
+            if !all.problems.isEmpty { throw .verdict(.unavailable) }
         }
     }
 

@@ -36,6 +36,7 @@ extension ControlRequests {
         let (usage, documents) = (try reader.usage(of: record), try reader.documents(of: record))
         (bucket.bytes, bucket.objects, bucket.versions) = (usage.byteCount, usage.objectCount, usage.versionCount)
         bucket.place = try reader.place(of: record).store
+        if try reader.placement(of: record)?.place == BodyPlace.local { bucket.place = PlaceDocument.local }
         bucket.objectLock = record.controls.hasLock
         bucket.defaultRetention = record.controls.defaultRetention.map {
             BucketDocument.Retention(mode: $0.mode.name, count: $0.count, isInYears: $0.isInYears)

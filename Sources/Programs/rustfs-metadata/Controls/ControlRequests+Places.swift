@@ -17,11 +17,7 @@ extension ControlRequests {
             let effective = chosen ?? byDefault
             var queued = state?.returns
             if let name = effective.store { queued = state?[store: name]?.moves }
-            var arriving = try moves(queued, in: reader) { bucket == nil ? $0.place == nil : $0.bucket == bucket }
-            // Only the leader knows why a move has failed. What this node sees of the stores is the next best thing.
-            if !arriving.isDone, arriving.problem == nil {
-                arriving.problem = engine.outside.figures.stores.compactMap(\.problem).first
-            }
+            let arriving = try moves(queued, in: reader) { bucket == nil ? $0.place == nil : $0.bucket == bucket }
             return PlaceDocument(
                 bucket: bucket, place: chosen?.name ?? PlaceDocument.byDefault, effective: effective.name, moves: arriving)
         }
@@ -34,6 +30,12 @@ extension ControlRequests {
         if before.place == request.place, !request.move, !before.moves.buckets.isEmpty { return before }
         var target = request.place
         if target == PlaceDocument.byDefault { target = try await place(of: nil).effective }
+        guard request.from != target else { throw .malformed("Bodies cannot move from a place to the same place.") }
+        let source: BodyPlace? = request.from.map { $0 == PlaceDocument.local ? BodyPlace.local : BodyPlace.store($0) }
+        // Moves to a store can be redirected even if this node's configuration lacks it.
+        if let name = source?.store, (try? engine.publication.view())?.outside?[store: name] == nil {
+            _ = try configuredStore(name)
+        }
         if target != PlaceDocument.local {
             let steps = try await check(store: target).steps
             if let step = steps.first(where: { $0.outcome == OutsideStoreCheck.Finding.Outcome.failed.rawValue }) {
@@ -44,10 +46,13 @@ extension ControlRequests {
         }
         let reference = bucket.map { BucketReference(name: $0, requiredOwner: nil) }
         try await answering { () async throws(EngineError) in
-            try await engine.outside.place(reference, in: request.place, move: request.move && bucket != nil)
+            try await engine.outside.place(reference, in: request.place, move: request.move && bucket != nil, from: source)
         }
-        if request.move, bucket == nil { try await moveToDefault() }
-        return try await place(of: bucket)
+        var skipped: [String]?
+        if request.move, bucket == nil { skipped = try await moveToDefault(from: source) }
+        var after = try await place(of: bucket)
+        after.skipped = skipped
+        return after
     }
 
     func moves(
@@ -60,27 +65,32 @@ extension ControlRequests {
             let jobs = try reader.placements().filter { $0.job != nil && isWanted($0) }
             moves.buckets = jobs.prefix(Self.movingBucketCountMax).map(\.bucket)
         }
-        if !moves.isDone { moves.problem = coordinator.mover.figures.problem }
+        if moves.pending > 0 { moves.problem = coordinator.mover.figures.problem }
         return moves
     }
 
-    /// Starts a move for each bucket that has no place of its own.
-    private func moveToDefault() async throws(AdminError) {
+    /// Starts a move for each bucket that has no place of its own, and returns the others.
+    private func moveToDefault(from source: BodyPlace?) async throws(AdminError) -> [String] {
+        var skipped: [String] = []
         let names = try await read { reader throws(MetadataReadError) in try reader.buckets().map { $0.name } }
         for name in names {
             do throws(AdminError) {
                 let hasOwnPlace = try await read { reader throws(MetadataReadError) -> Bool in
                     try reader.placement(of: try reader.existingBucket(name))?.place != nil
                 }
-                if hasOwnPlace { continue }
+                if hasOwnPlace {
+                    skipped.append(name)
+                    continue
+                }
                 try await answering { () async throws(EngineError) in
-                    _ = try await engine.write(OutsideChange.place(bucket: name, nil, move: true))
+                    _ = try await engine.write(OutsideChange.place(bucket: name, nil, move: true, from: source))
                 }
             } catch {
                 // The bucket may have been deleted meanwhile.
                 if error.status != .notFound { throw error }
             }
         }
+        return skipped
     }
 }
 

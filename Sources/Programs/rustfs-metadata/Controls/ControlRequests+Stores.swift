@@ -66,20 +66,29 @@ extension ControlRequests {
     }
 
     func claims() async throws(AdminError) -> ClaimsDocument {
-        try await collecting { () async throws(EngineError) -> ClaimsDocument in
-            var all = ClaimsDocument()
-            for (store, claim) in try await coordinator.collector.claims() {
-                all.claims.append(
-                    ClaimsDocument.Claim(
-                        name: claim.name, store: store, lineage: "\(claim.lineage)", index: claim.index,
-                        accepted: claim.isAccepted))
+        var all = ClaimsDocument()
+        for store in engine.outside.settings.stores.map(\.name) {
+            do throws(AdminError) {
+                let claims = try await collecting { () async throws(EngineError) in
+                    try await coordinator.collector.claims(in: store)
+                }
+                let lineages = try await collecting { () async throws(EngineError) in
+                    try await coordinator.collector.lineages(in: store)
+                }
+                for (_, claim) in claims {
+                    all.claims.append(
+                        ClaimsDocument.Claim(
+                            name: claim.name, store: store, lineage: "\(claim.lineage)", index: claim.index,
+                            accepted: claim.isAccepted))
+                }
+                all.lineages += lineages.map { ClaimsDocument.Lineage("\($0.lineage)", store: store, role: $0.role) }
+            } catch {
+                guard error.code == AdminErrorDocument.outsideStore else { throw error }
+                all.problems.append(error.message)
             }
-            for (store, lineage, role) in try await coordinator.collector.lineages() {
-                all.lineages.append(ClaimsDocument.Lineage("\(lineage)", store: store, role: role))
-            }
-            all.lineage = try engine.publication.view().outside?.lineage.description
-            return all
         }
+        all.lineage = (try? engine.publication.view())?.outside?.lineage.description
+        return all
     }
 
     func dropClaim(_ name: String) async throws(AdminError) {
@@ -96,7 +105,7 @@ extension ControlRequests {
         try await collecting { () async throws(EngineError) in try await coordinator.collector.adopt(lineage) }
     }
 
-    private func configuredStore(_ name: String) throws(AdminError) -> OutsideSettings.Store {
+    func configuredStore(_ name: String) throws(AdminError) -> OutsideSettings.Store {
         let all = engine.outside.settings.stores
         if let store = all.first(where: { $0.name == name }) { return store }
         let names = all.isEmpty ? "none" : all.map(\.name).joined(separator: ", ")
