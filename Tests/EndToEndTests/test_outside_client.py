@@ -4,15 +4,16 @@ import os
 import subprocess
 
 import pytest
+from botocore.exceptions import ClientError
 from support.admin import rustfs_admin
 from support.clients import make_client
-from support.outside import place, stores_section
-from support.server import write_configuration
+from support.outside import outside_metric, place, stores_section
+from support.server import wait_for, write_configuration
 from test_process import make_certificate
 
 
 def start(server, *stores):
-    write_configuration(server.configuration, stores_section(*stores) + "storage: {cache_bytes: 0}\n")
+    write_configuration(server.configuration, stores_section(*stores) + "storage: {cache_bytes: 0}\nlifecycle: {day_seconds: 1}\n")
     return server.start()
 
 
@@ -33,7 +34,7 @@ def test_the_check_passes_over_tls_and_explains_wrong_settings(own_server, make_
     usual = {"ca_file": tmp_path / "cert.pem"}
     start(own_server, far.settings(**usual), *(far.settings(name=name, prefix=name, **usual | odd) for name, (odd, _) in wrong.items()))
     assert "the store verifies none" not in check(own_server)
-    assert far.keys() == {} and far.proxy.connections < far.proxy.count() / 2
+    assert far.keys() == {}
     for name, (_, cause) in wrong.items():
         said = check(own_server, name, code=1)
         assert cause in said and "not-the-secret" not in said
@@ -53,6 +54,38 @@ def test_the_check_finds_bucket_settings_that_would_defeat_us(own_server, outsid
     assert all(request.target.startswith(("/a/b/", "/?")) for request in outside.proxy.requests)
 
 
+def test_an_expiration_rule_keeps_new_bodies_out_whenever_it_is_added(own_server, outside):
+    if outside.kind != "ceph":
+        pytest.skip("the other stores handle lifecycle rules in their own ways")
+    rules = {"Rules": [{"ID": "tidy", "Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 30}}]}
+    outside.s3.put_bucket_lifecycle_configuration(Bucket=outside.bucket, LifecycleConfiguration=rules)
+    s3 = make_client(start(own_server, outside.settings(storage_class="GLACIER_IR")))
+    s3.create_bucket(Bucket="data")
+    upload = {"Bucket": "data", "Key": "k", "Body": bytes(200_000), "StorageClass": "GLACIER_IR"}
+    with pytest.raises(ClientError, match="unsuitable bucket"):
+        s3.put_object(**upload)
+    assert outside.segments() == {}
+
+    outside.s3.delete_bucket_lifecycle(Bucket=outside.bucket)
+    check(own_server)
+    s3.put_object(**upload)
+    outside.s3.put_bucket_lifecycle_configuration(Bucket=outside.bucket, LifecycleConfiguration=rules)
+    wait_for(lambda: outside_metric(own_server, "up") == 0, 60, "the new rule is noticed")
+    assert s3.get_object(Bucket="data", Key="k")["Body"].read() == upload["Body"]
+
+
+def test_a_store_that_takes_only_small_objects_stays_full(own_server, outside):
+    s3 = make_client(start(own_server, outside.settings(storage_class="GLACIER_IR")))
+    s3.create_bucket(Bucket="data")
+    with outside.proxy.fault("full", part="/bodies/"), outside.proxy.fault("full", part="/check/space"):
+        with pytest.raises(ClientError, match="is full"):
+            s3.put_object(Bucket="data", Key="k", Body=bytes(200_000), StorageClass="GLACIER_IR")
+        # A check ends with a probe, so the test need not wait for the next one.
+        assert "is full" in check(own_server, code=1)
+    check(own_server)
+    wait_for(lambda: not outside.keys("check/"), 60, "the probe's object is deleted")
+
+
 def test_keys_are_replaced_without_a_restart(own_server, outside, tmp_path):
     access, body = tmp_path / "access", os.urandom(200_000)
     access.write_text("a-revoked-key\n")
@@ -64,6 +97,7 @@ def test_keys_are_replaced_without_a_restart(own_server, outside, tmp_path):
     place(own_server, "data", "far")
     s3.put_object(Bucket="data", Key="k", Body=body)
     assert s3.get_object(Bucket="data", Key="k")["Body"].read() == body and len(outside.segments()) == 1
+    assert outside.proxy.connections < outside.proxy.count() / 2
 
 
 def test_all_mistakes_in_the_configuration_are_reported_at_once(own_server, outside):

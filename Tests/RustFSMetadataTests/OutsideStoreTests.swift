@@ -70,7 +70,7 @@ struct OutsideStoreTests {
             try await engine.putObject("k", in: "data", body)
             #expect(try await engine.getPlace(of: "data") == nil)
             #expect(try await engine.getOutsideStatus().stores.map(\.byteCount) == [200_000])
-            let claim = try #require(try await engine.createSnapshot(at: "\(directory)/snapshot").claim)
+            let claim = try #require(try await engine.createSnapshot(at: "\(directory)/a.snap").claim)
             #expect(try await engine.listClaims().map(\.name).contains(claim))
 
             let whole = bucket.objects.withLock { $0 }

@@ -49,6 +49,7 @@ struct S3OutsideStoreTests {
             (404, "NoSuchKey", .missing), (404, "NoSuchBucket", .failed), (404, "", .failed), (403, "QuotaExceeded", .full),
             (507, "", .full), (503, "SlowDown", .throttled), (503, "", .unreachable), (504, "", .slow),
             (403, "SignatureDoesNotMatch", .denied), (400, "AuthorizationHeaderMalformed", .denied), (301, "", .failed),
+            (403, "RequestTimeTooSkewed", .failed),
         ]
         for (status, code, expected) in table { #expect(kind(status, code) == expected, "\(status) \(code)") }
         #expect(kind(404, "NoSuchKey", readsKey: false) == .failed)
@@ -112,7 +113,7 @@ struct S3OutsideStoreTests {
             return isVerified && request.body?.readableBytesView.first == 2 ? .error(400, "BadDigest") : Answer()
         }
         try await AnsweringServer.run(script) { store, server in
-            _ = await store.checkBucket()
+            _ = try await store.checkUploads()
             try await store.put("k", ByteBuffer(string: "123456789"))
             #expect(server.requests.last?.headers.first(name: header)?.hasPrefix(value) == true)
         }
@@ -180,8 +181,8 @@ struct S3OutsideStoreTests {
                 request.head.uri == "/bucket?lifecycle=" ? rules : .error(403, "AccessDenied")
             }
             try await AnsweringServer.run(script) { store, _ in
-                let outcomes = await store.checkBucket().map(\.outcome)
-                #expect(outcomes == [.warning, .warning, .warning, outcome], "\(rule)")
+                let outcomes = try await store.checkBucket().map(\.outcome)
+                #expect(outcomes == [.warning, .warning, outcome], "\(rule)")
             }
         }
     }

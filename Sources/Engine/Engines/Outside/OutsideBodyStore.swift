@@ -41,7 +41,12 @@ package final class OutsideBodyStore: BodyStore {
                 return .milliseconds(250)
             }
         }
-        for store in stores { repeatedly { [self] in await probe(store.name) == nil ? .seconds(10) : .seconds(2) } }
+        for store in stores {
+            // A failing store is probed more often, unless each probe is a large upload.
+            repeatedly { [self] in
+                await probe(store.name) == nil || store.refusedByteCount > 1 << 20 ? .seconds(10) : .seconds(2)
+            }
+        }
     }
 
     /// - Parameter work: returns the pause before its next run.
@@ -104,7 +109,8 @@ package final class OutsideBodyStore: BodyStore {
     package func probe(_ name: String) async -> String? {
         do throws(EngineError) {
             let store = try store(named: name)
-            await store.probe(try publication.view().outside?[store: name]?.id)
+            let hour = Duration.milliseconds(settings.day.milliseconds / 24)
+            await store.probe(try publication.view().outside?[store: name]?.id, checkingBucketEvery: hour)
             return store.figures.problem
         } catch { return error.detail }
     }

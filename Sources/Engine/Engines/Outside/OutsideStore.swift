@@ -15,14 +15,21 @@ package protocol OutsideStore: Sendable {
     func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage
     /// - Returns: the keys that the store has confirmed to be gone, including those that never existed.
     func delete(_ keys: [String]) async throws(OutsideStoreError) -> Set<String>
-    /// The part of `OutsideStoreCheck` that these calls cannot show, such as the bucket's settings.
-    func checkBucket() async -> [OutsideStoreCheck.Finding]
+
+    /// The same store with two keys to a page, so that a check sees truncated listings.
+    var withShortPages: any OutsideStore { get }
+    /// Finds out whether the store refuses damaged uploads.
+    func checkUploads() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding]
+    /// Looks for settings of the bucket that would defeat us. It only reads, and throws if the store gives no answer.
+    func checkBucket() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding]
 }
 
 extension OutsideStore {
     package var location: String { "the bucket" }
+    package var withShortPages: any OutsideStore { self }
 
-    package func checkBucket() async -> [OutsideStoreCheck.Finding] { [] }
+    package func checkUploads() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] { [] }
+    package func checkBucket() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] { [] }
 }
 
 /// The bytes of one GET, as they arrive. Used by one task at a time. Releasing it ends the request.

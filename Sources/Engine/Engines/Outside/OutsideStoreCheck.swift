@@ -20,7 +20,7 @@ package struct OutsideStoreCheck: Sendable {
 
     /// The steps build on each other, so the first one that fails ends the check.
     package init(_ store: any OutsideStore) async {
-        let trial = StoreTrial(store: store)
+        let trial = StoreTrial(store: store.withShortPages)
         await step("access", "the bucket can be listed") { try await trial.expectListing([]) }
         guard hasPassed else { return }
         await step("missing keys", "they are told apart from other errors") { try await trial.expectMissing() }
@@ -28,10 +28,13 @@ package struct OutsideStoreCheck: Sendable {
         await step("writing", "a write can be read and listed at once, and repeated") { try await trial.write() }
         await step("segments", "a segment of the largest size comes back unchanged") { try await trial.writeSegment() }
         await step("ranges", "a range returns exactly its bytes") { try await trial.readRanges() }
-        await step("listing", "keys are in order, and a listing can start after any of them") { try await trial.list() }
+        await step("listing", "pages have all keys in order, and can start after any key") { try await trial.list() }
         await step("deleting", "deletions are confirmed, take effect at once, and can be repeated") { try await trial.delete() }
         if hasPassed {
-            findings += await store.checkBucket()
+            do throws(OutsideStoreError) {
+                findings += try await store.checkUploads()
+                findings += try await store.checkBucket()
+            } catch { findings.append(Finding("settings", .failed, error.description)) }
             return
         }
         // In a task of its own, because the failure may have been a cancellation.
@@ -91,8 +94,11 @@ private struct StoreTrial: Sendable {
     }
 
     func list() async throws {
+        try await expectListing(Array(keys.indices))
         for place in keys.indices { try await expectListing(Array(keys.indices.dropFirst(place + 1)), after: keys[place]) }
         try await expectListing([0, 1], below: "a/")
+        // The collector skips a directory with a key that does not exist.
+        try await expectListing([2, 3], after: folder + "a0")
     }
 
     func delete() async throws {

@@ -13,7 +13,12 @@ final class WatchedStore: OutsideStore {
         var markerProblem: String?
         /// Only a successful put ends it, because a full store still answers reads.
         var writeProblem: String?
+        /// The size that this put must have: a store that is nearly full still takes small objects.
+        var refusedByteCount = 0
         var otherProblem: String?
+        /// A setting of the bucket that would defeat us, as of `bucketCheckedAt`.
+        var bucketProblem: EngineError?
+        var bucketCheckedAt: ContinuousClock.Instant?
     }
 
     private enum Operation: String { case put, get, list, delete }
@@ -36,6 +41,9 @@ final class WatchedStore: OutsideStore {
         }
     }
 
+    /// Always the same, so that crashes leave at most one object behind.
+    private static let spaceKey = "check/space"
+
     let name: String
     /// The id that the store gets if this process is the one to register it.
     let proposedID = OutsideID.random()
@@ -55,6 +63,7 @@ final class WatchedStore: OutsideStore {
     }
 
     var figures: OutsideFigures.Store { state.withLock { $0.figures } }
+    var refusedByteCount: Int { state.withLock { $0.refusedByteCount } }
     var location: String { client.location }
 
     func makeBuffer(byteCount: Int) -> ByteBuffer {
@@ -82,15 +91,40 @@ final class WatchedStore: OutsideStore {
         if let absence { throw absence }
     }
 
+    /// Only new bodies are refused, so that the old ones can still be read and moved away.
+    func requireSuitableBucket() async throws(EngineError) {
+        if state.withLock({ $0.bucketCheckedAt == nil }) { try await updateBucketProblem() }
+        if let problem = state.withLock({ $0.bucketProblem }) { throw problem }
+    }
+
+    private func updateBucketProblem() async throws(EngineError) {
+        let findings: [OutsideStoreCheck.Finding]
+        do throws(OutsideStoreError) { findings = try await client.checkBucket() } catch {
+            note(error, of: .get)
+            throw EngineError(error, store: name)
+        }
+        let reasons = findings.filter { $0.outcome == .failed }.map { "\($0.name): \($0.detail)" }.joined(separator: "; ")
+        update { state in
+            state.bucketProblem = reasons.isEmpty ? nil : EngineError(store: name, "has an unsuitable bucket", reasons)
+            state.bucketCheckedAt = ContinuousClock.now
+        }
+    }
+
     /// Brings the health up to date. `id` is nil for a store that is not registered, which only has to answer.
-    func probe(_ id: OutsideID?) async {
+    func probe(_ id: OutsideID?, checkingBucketEvery period: Duration) async {
         if let id {
             do throws(EngineError) { try await verify(id, afresh: true) } catch { return }
+            let age = state.withLock { $0.bucketProblem == nil ? $0.bucketCheckedAt?.duration(to: .now) : nil }
+            if age ?? period >= period { try? await updateBucketProblem() }
         } else {
             guard (try? await OutsideMarker.exists(proposedID, in: self, named: name)) != nil else { return }
         }
         guard state.withLock({ $0.writeProblem != nil }) else { return }
-        try? await OutsideMarker.put(id ?? proposedID, in: self, named: name)
+        if refusedByteCount == 0 {
+            try? await OutsideMarker.put(id ?? proposedID, in: self, named: name)
+        } else if (try? await put(Self.spaceKey, ByteBuffer(repeating: 0, count: refusedByteCount))) != nil {
+            _ = try? await delete([Self.spaceKey])
+        }
     }
 
     func noteCorruption(_ error: EngineError) {
@@ -104,19 +138,30 @@ final class WatchedStore: OutsideStore {
     }
 
     /// - Parameter error: nil for a success.
-    private func note(_ error: OutsideStoreError?, of operation: Operation) {
+    private func note(_ error: OutsideStoreError?, of operation: Operation, byteCount: Int = 0) {
         if error != nil, Task.isCancelled { return }
         let problem = error.flatMap { $0.kind == .missing ? nil : EngineError($0, store: name).detail }
         update { state in
             if problem != nil { state.figures.failureCount += 1 }
-            if operation == .put { state.writeProblem = problem } else { state.otherProblem = problem }
+            if operation != .put {
+                state.otherProblem = problem
+            } else if let error {
+                state.writeProblem = problem
+                // Not every store says so when it is full.
+                if error.kind == .full || error.kind == .failed {
+                    state.refusedByteCount = max(state.refusedByteCount, byteCount)
+                }
+            } else if byteCount >= state.refusedByteCount {
+                state.writeProblem = nil
+                state.refusedByteCount = 0
+            }
         }
     }
 
     private func update(_ change: (inout State) -> Void) {
         let (old, new) = state.withLock { state in
             change(&state)
-            let problem = state.otherProblem ?? state.markerProblem ?? state.writeProblem
+            let problem = state.otherProblem ?? state.markerProblem ?? state.bucketProblem?.detail ?? state.writeProblem
             return (exchange(&state.figures.problem, with: problem), problem)
         }
         if old == nil, let new {
@@ -128,7 +173,9 @@ final class WatchedStore: OutsideStore {
     // MARK: Requests
 
     func put(_ key: String, _ bytes: ByteBuffer) async throws(OutsideStoreError) {
-        try await measure(.put) { () async throws(OutsideStoreError) in try await client.put(key, bytes) }
+        try await measure(.put, byteCount: bytes.readableBytes) { () async throws(OutsideStoreError) in
+            try await client.put(key, bytes)
+        }
         state.withLock { $0.figures.writtenByteCount += UInt64(bytes.readableBytes) }
     }
 
@@ -147,16 +194,16 @@ final class WatchedStore: OutsideStore {
     }
 
     private func measure<Value>(
-        _ operation: Operation, _ request: () async throws(OutsideStoreError) -> Value
+        _ operation: Operation, byteCount: Int = 0, _ request: () async throws(OutsideStoreError) -> Value
     ) async throws(OutsideStoreError) -> Value {
         let start = NIODeadline.now()
         defer { state.withLock { $0.figures.requestCount += 1 } }
         let value: Value
         do throws(OutsideStoreError) { value = try await request() } catch {
-            note(error, of: operation)
+            note(error, of: operation, byteCount: byteCount)
             throw error
         }
-        note(nil, of: operation)
+        note(nil, of: operation, byteCount: byteCount)
         let nanoseconds = (NIODeadline.now() - start).nanoseconds
         let labels = [("store", name), ("operation", operation.rawValue)]
         Timer(label: "rustfs_metadata_outside_request_duration_seconds", dimensions: labels).recordNanoseconds(nanoseconds)

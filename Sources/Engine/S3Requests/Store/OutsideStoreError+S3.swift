@@ -6,7 +6,7 @@ extension OutsideStoreError {
 
     /// Ceph sends most errors without a message.
     private static let advice = [
-        "AccessDenied": "the key must be allowed to list the bucket, and to put, get and delete its objects",
+        "AccessDenied": "check the keys, and that they may list the bucket and put, get and delete its objects",
         "AuthorizationHeaderMalformed": "check the region",
         "InvalidAccessKeyId": "check the access key",
         "NoSuchBucket": "create the bucket, or check its name and the addressing style",
@@ -33,6 +33,7 @@ extension OutsideStoreError {
         if status == 429 || S3Failure.throttlingCodes.contains(code) { return .throttled }
         // A load balancer without a server, or a server without a quorum.
         if failure.kind == .unreachable || status == 502 || status == 503 { return .unreachable }
+        if code == "RequestTimeTooSkewed" { return .failed }
         if status == 401 || status == 403 || ["AccessDenied", "AuthorizationHeaderMalformed"].contains(code) { return .denied }
         return .failed
     }

@@ -4,14 +4,25 @@ import TextFormats
 extension S3OutsideStore {
     private typealias Verdict = (outcome: OutsideStoreCheck.Finding.Outcome, detail: String)
 
-    package func checkBucket() async -> [OutsideStoreCheck.Finding] {
-        [
+    package var withShortPages: any OutsideStore {
+        var store = self
+        store.pageKeyCountMax = 2
+        return store
+    }
+
+    package func checkUploads() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] {
+        try [
             await finding("upload checksums") {
                 guard let checksum = try await chooseChecksum() else {
                     return (.warning, "the store verifies none, so a damaged upload would be noticed only when it is read")
                 }
                 return (.passed, "the store verifies \(checksum.rawValue)")
-            },
+            }
+        ]
+    }
+
+    package func checkBucket() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] {
+        try [
             await finding("versioning") {
                 switch try await setting("versioning")?.value("Status") {
                 case "Enabled": return (.failed, "it is enabled, so deletions would free no space: use a bucket without it")
@@ -32,18 +43,26 @@ extension S3OutsideStore {
     }
 
     /// A key with few permissions cannot read the bucket's settings, and is still good enough for everything else.
-    private func finding(_ name: String, _ judge: () async throws -> Verdict) async -> OutsideStoreCheck.Finding {
+    private func finding(_ name: String, _ judge: () async throws -> Verdict) async throws(OutsideStoreError)
+        -> OutsideStoreCheck.Finding
+    {
         do {
             let verdict = try await judge()
             return .init(name, verdict.outcome, verdict.detail)
         } catch {
-            let isRefusal = (error as? S3Failure)?.isTransient == false
-            return .init(name, isRefusal ? .warning : .failed, "could not be checked: \(error)".printable)
+            guard (error as? S3Failure)?.isTransient == false else { throw client.classify(error) }
+            return .init(name, .warning, "could not be checked: \(error)".printable)
         }
     }
 
     private func setting(_ name: String) async throws -> XMLElement? {
-        guard let bytes = try await client.setting(name, of: bucket) else { return nil }
+        var bytes: [UInt8]?
+        do { bytes = try await client.setting(name, of: bucket) } catch let failure as S3Failure
+            where failure.status == 404 && failure.code.isEmpty
+        {
+            // That is how Garage says that there are no lifecycle rules. Callers have seen that the bucket answers.
+        }
+        guard let bytes else { return nil }
         // A server that does not know the parameter lists the bucket.
         guard let document = try? XMLReader.read(bytes), document.name != "ListBucketResult" else {
             throw S3Failure("the response is not the requested setting")

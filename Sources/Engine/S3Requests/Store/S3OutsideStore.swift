@@ -16,6 +16,8 @@ package struct S3OutsideStore: OutsideStore {
     /// Empty, or ends with a slash.
     let root: String
     let checksums = UploadChecksum.Choice()
+    /// Nil: the server's default.
+    var pageKeyCountMax: Int?
 
     /// - Parameter timeoutSeconds: for which the server may be silent.
     package init(_ client: S3Client, bucket: String, prefix: String, timeoutSeconds: Int64) {
@@ -67,6 +69,7 @@ package struct S3OutsideStore: OutsideStore {
         try await client.classifying { () async throws -> OutsidePage in
             var request = S3Client.Request(
                 bucket: bucket, query: ["list-type": "2", "encoding-type": "url", "prefix": root + prefix])
+            if let pageKeyCountMax { request.query["max-keys"] = "\(pageKeyCountMax)" }
             // SeaweedFS lists nothing after a key that comes before the prefix.
             if let key, !key.isEmpty, !key.utf8.lexicographicallyPrecedes(prefix.utf8) {
                 request.query["start-after"] = root + key
