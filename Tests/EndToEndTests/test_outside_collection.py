@@ -4,6 +4,7 @@ import os
 import shutil
 
 import pytest
+from support import backups
 from support.admin import ask, rustfs_admin
 from support.bodies import get, put
 from support.cluster import wait_until
@@ -61,6 +62,29 @@ def test_the_collector_waits_for_a_member_that_is_down(start, outside):
     absent.start()
     wait_until(lambda: stores(leader)["stores"][0]["released"]["copies"] == 0, 60, lambda: stores(leader))
     assert list(outside.segments()) == kept
+
+
+def test_a_full_store_is_rid_of_what_needs_no_new_horizon(start, outside, tmp_path):
+    node, segments, claims = start(engine="local"), {}, {}
+    for key in ("claimed", "dropped"):
+        segments[key] = write(node, outside, key)
+        claims[key] = backups.create(node, tmp_path / f"{key}.snap", with_data=False)
+        assert node.client().request("DELETE", f"/far/{key}").status == 204
+    wait_until(lambda: any(int(key.split("-")[1], 16) > claims["dropped"]["index"] for key in outside.keys("/horizon/")), 60, "a horizon")
+    late = write(node, outside, "late")
+
+    with outside.proxy.fault("full", part="/horizon/") as fault:
+        fault.wait()
+        assert node.client().request("DELETE", "/far/late").status == 204
+        # The writer fails to delete its first segment.
+        with outside.proxy.fault("denied", "POST", "delete") as deletion, outside.proxy.fault("full", part="/00000001"):
+            assert put(node, "/far/unnamed", bytes(SEGMENT_BYTES + 1)).status == 503
+            deletion.wait()
+        assert ask(node, "POST", "/claims/drop", {"name": claims["dropped"]["claim"]})[0] == 200
+        wait_until(lambda: stores(node)["stores"][0]["released"]["copies"] <= 2, 30, lambda: stores(node))
+        assert set(outside.segments()) == {*segments["claimed"], *late}
+        wait_until(lambda: "raise its quota" in stores(node)["stores"][0].get("collector_problem", ""), 30, lambda: stores(node))
+    wait_until(lambda: list(outside.segments()) == segments["claimed"], 60, lambda: stores(node))
 
 
 def test_the_scrub_names_what_is_wrong_and_deletes_nothing(start, outside):

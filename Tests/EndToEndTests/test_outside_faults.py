@@ -9,7 +9,8 @@ import types
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support.admin import ask
+from support import backups
+from support.admin import ask, rustfs_admin
 from support.bodies import INLINE_BYTES, PiecewisePut, bodies, get, half_written, put
 from support.cluster import Cluster, wait_until
 from support.outside import SEGMENT_BYTES, place, stores_section
@@ -140,6 +141,28 @@ def test_a_failing_store_gives_503_and_everything_else_goes_on(nodes, stores, ki
     assert eventually(lambda: get(reader, f"/{name}/large")).body == BODY
     eventually(lambda: put(writer, f"/{name}/large", BODY))
     assert not any(stores[name].secret_key in node.log() for node in nodes)
+
+
+def test_an_upload_that_fails_or_is_given_up_leaves_no_segments(nodes, far):
+    eventually(lambda: put(nodes[0], "/far/large", BODY))
+    before = far.copies()
+    with PiecewisePut(nodes[0], "/far/failed", 2 * SEGMENT_BYTES) as request:
+        request.send(TWO_SEGMENTS + bytes(2 * MIB))
+        wait_until(lambda: far.copies() - before, 60, "the first segment is put")
+    with far.proxy.fault("full", part="/00000001"):
+        assert put(nodes[0], "/far/failed", TWO_SEGMENTS).status == 503
+    wait_until(lambda: far.copies() == before, 30, "the segments are deleted")
+
+
+def test_a_claim_is_dropped_in_the_stores_that_work(nodes, stores, tmp_path):
+    claim = backups.create(nodes[1], tmp_path / "backup.snap", with_data=False)["claim"]
+    assert stores["hasty"].keys(claim)
+    with stores["far"].proxy.fault("denied"):
+        done = rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1])
+    assert stores["far"].keys(claim) and not stores["hasty"].keys(claim)
+    assert done.code != 0 and "may remain in far" in done.err and "InvalidAccessKeyId" in done.err, done
+    assert rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1]).code == 0
+    assert not stores["far"].keys(claim)
 
 
 def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, outside):

@@ -2,6 +2,7 @@ import BodyIdentity
 import Engines
 import FileAccess
 import FileAccessTestKit
+import Logging
 import MetadataState
 import NIOCore
 import ObjectDataStore
@@ -75,6 +76,24 @@ struct OutsideBodyTests {
         }
     }
 
+    @Test("Aborting deletes the segments, unless the copy has been named")
+    func abortAfterNaming() async throws {
+        try await withEngine { engine in
+            var (writers, named) = ([any ObjectBodyWriter](), [String]())
+            for key in ["replaced", "replaced", nil] {
+                let writer = try await engine.makeBodyWriter()
+                writers.append(writer)
+                named = segments
+                try await writer.write(content(2 * block))
+                let body = try await writer.finish()
+                if let key { try await engine.put(key, .stored(body)) }
+            }
+            for writer in writers { await writer.abort() }
+            try await wait { segments.count < 3 }
+            #expect(segments == named)
+        }
+    }
+
     @Test("While a stalled upload holds the memory, large ones wait and can be cancelled, and small ones pass")
     func memory() async throws {
         try await withEngine { engine in
@@ -104,6 +123,18 @@ struct OutsideBodyTests {
             store.objects[key] = isCut ? store.objects[key]?.getSlice(at: 0, length: block + 4) : store.objects[twin]
             let error = await #expect(throws: EngineError.self) { _ = try await engine.get("k") }
             #expect(error?.code == .corruption && engine.outside.figures.stores[0].corruptionCount == 1)
+        }
+    }
+
+    @Test("The scrub reads every page of the listing")
+    func longListing() async throws {
+        try await withEngine { engine in
+            try await put("k", 2 * block, engine)
+            let prefix = OutsideCopy.prefix(of: try #require(try engine.publication.view().outside).lineage)
+            // These sort before every copy.
+            for number in 0..<1001 { store.objects["\(prefix)-\(number)"] = ByteBuffer() }
+            let report = try await OutsideScrub(engine, logger: Logger(label: "scrub")) { true }.scrub("far")
+            #expect(report.strayCount == 1001 && report.readCount == 1 && report.missingCount == 0)
         }
     }
 

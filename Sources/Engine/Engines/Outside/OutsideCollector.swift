@@ -67,7 +67,7 @@ package final class OutsideCollector: Sendable {
                 store: store.name, lineage: lineage, keepMilliseconds: UInt64(store.keepDays) * day.milliseconds,
                 passed: passed,
                 appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max))
-            record(try await perform(round.steps, in: store.name), of: store.name)
+            record(try await complete(round, in: store.name), of: store.name)
             return true
         } catch {
             guard !Task.isCancelled, isInCharge() else { return false }
@@ -82,6 +82,16 @@ package final class OutsideCollector: Sendable {
                     metadata: ["store": "\(store.name)", "error": "\(problem)"])
             }
             return false
+        }
+    }
+
+    private func complete(_ round: CollectionRound, in store: String) async throws(EngineError) -> CollectionRound.Report {
+        do throws(EngineError) { return try await perform(round.steps, in: store) } catch {
+            guard error.detail.hasPrefix(EngineError(OutsideStoreError(.full, ""), store: store).detail) else { throw error }
+            let count = (try? await perform(round.stepsWithoutPuts, in: store)) ?? 0
+            _ = update(store) { $0.deletedCount += count }
+            let advice = "raise its quota or add space, because deleted objects are only removed once it accepts a write"
+            throw EngineError(error.code, "\(error.detail); \(advice)")
         }
     }
 
@@ -119,17 +129,19 @@ package final class OutsideCollector: Sendable {
     // MARK: For the operator
 
     /// The claims in all lineages, also those of other clusters that share a store.
-    package func claims() async throws(EngineError) -> [(store: String, claim: OutsideClaim)] {
+    package func claims(in only: String? = nil) async throws(EngineError) -> [(store: String, claim: OutsideClaim)] {
         var claims: [(store: String, claim: OutsideClaim)] = []
-        for store in settings.stores.map(\.name) {
+        for store in settings.stores.map(\.name) where only == nil || store == only {
             for claim in try await perform(LineageSurvey.all, in: store).flatMap(\.claims) { claims.append((store, claim)) }
         }
         return claims
     }
 
-    package func lineages() async throws(EngineError) -> [(store: String, lineage: OutsideID, role: String)] {
+    package func lineages(in only: String? = nil) async throws(EngineError) -> [(
+        store: String, lineage: OutsideID, role: String
+    )] {
         var found: [(store: String, lineage: OutsideID, role: String)] = []
-        for store in settings.stores.map(\.name) {
+        for store in settings.stores.map(\.name) where only == nil || store == only {
             let surveys = try await perform(LineageSurvey.all, in: store)
             let known = try await engine.view(.linearizable).outside?.lineages
             for survey in surveys {
@@ -149,13 +161,22 @@ package final class OutsideCollector: Sendable {
         return found
     }
 
+    /// A store that fails does not keep the claim in the others, but the call then throws, and can be repeated.
     /// - Returns: false if no store has such a claim.
     package func dropClaim(_ name: String) async throws(EngineError) -> Bool {
         let (own, now) = (try await engine.view(.linearizable).outside?.lineage, engine.time.now)
         let check = OutsideClaim.checkDrop(of: name, by: own, activeSince: now - min(now, 3 * hourMilliseconds))
-        for store in settings.stores { try await perform(check, in: store.name) }
-        var count = 0
-        for store in settings.stores { count += try await perform(OutsideClaim.drop(name), in: store.name) }
+        // A store that cannot be asked may be the only one to show that the cluster is running.
+        if OutsideClaim.cluster(named: name) != nil {
+            for store in settings.stores { try await perform(check, in: store.name) }
+        }
+        var (count, failures) = (0, [String]())
+        for store in settings.stores.map(\.name) {
+            do throws(EngineError) { count += try await perform(OutsideClaim.drop(name), in: store) } catch {
+                failures.append("the claim may remain in \(store), so repeat this once that store works: \(error.detail)")
+            }
+        }
+        guard failures.isEmpty else { throw EngineError(.outsideStore, failures.joined(separator: "; ")) }
         return count > 0
     }
 

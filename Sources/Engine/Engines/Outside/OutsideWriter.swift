@@ -23,6 +23,8 @@ package actor OutsideWriter: ObjectBodyWriter {
     private static let putCountMax = 3
     /// Less than the minute after which most clients give up, so that they learn the reason.
     private static let memoryPatience = Duration.seconds(30)
+    /// Usually enough for a store to finish a put that it had received in full before it was cancelled.
+    private static let settlingTime = Duration.seconds(5)
 
     package nonisolated let copy: OutsideCopy
     private let store: WatchedStore
@@ -32,6 +34,7 @@ package actor OutsideWriter: ObjectBodyWriter {
     private var renewed: ContinuousClock.Instant
     private var filling: Segment?
     private var puts: [Task<OutsideStoreError?, Never>] = []
+    private var startedPutCount: UInt64 = 0
     private var length: UInt64 = 0
     /// Set once the writer has failed, finished or been aborted.
     private var refusal: EngineError?
@@ -77,13 +80,39 @@ package actor OutsideWriter: ObjectBodyWriter {
         return StoredBody(id: copy.body, length: length)
     }
 
-    /// Releases the reservation, unless the copy has been named. The collector deletes the segments.
+    /// Releases the reservation and deletes the segments in the background, unless the copy has been named.
     package func abort() async {
         refusal = EngineError(.invalidArgument, "the writer has ended")
         filling = nil
+        let (count, wasPutting) = (exchange(&startedPutCount, with: 0), !puts.isEmpty)
         for put in exchange(&puts, with: []) { put.cancel() }
         // If this fails, the reservation expires.
-        _ = try? await engine.writeUntilCancelled(OutsideChange.release([copy]))
+        let release = OutsideChange.release([copy])
+        let isLogged = (try? await engine.writeUntilCancelled(release)) != nil
+        guard count > 0 else { return }
+        Task.detached { [self] in
+            // A caller that was cancelled has not waited for the entry.
+            if !isLogged { _ = try? await engine.writeUntilCancelled(release) }
+            try? await deleteSegments(count: count, twice: wasPutting)
+        }
+    }
+
+    /// The record stays, so the collector deletes whatever this misses.
+    private func deleteSegments(count: UInt64, twice: Bool) async throws {
+        let isAbandoned = try await engine.scanUntilCancelled { [copy] reader throws(MetadataReadError) in
+            // A restored state does not know whether the history that it replaced has named the copy.
+            guard reader.view.outside?.lineage == copy.lineage, let record = try reader.metadata.copyRecord(copy) else {
+                return false
+            }
+            return record.phase == .released && !record.isWhole
+        }
+        guard isAbandoned else { return }
+        try await engine.outside.verifyMarker(of: store, afresh: false)
+        let keys = (0..<count).map { copy.key(segment: $0) }
+        _ = try await store.delete(keys)
+        guard twice else { return }
+        try await Task.sleep(for: Self.settlingTime)
+        _ = try await store.delete(Array(keys.suffix(Self.putCountMax)))
     }
 
     // MARK: Segments
@@ -118,6 +147,7 @@ package actor OutsideWriter: ObjectBodyWriter {
         if isRenewalDue || !isReserved { try await renew() }
         guard let handover = filling.take().map(Handover.init) else { return }
         let key = copy.key(segment: (length - 1) / OutsideSegments.contentByteCount)
+        startedPutCount += 1
         puts.append(
             Task.detached { [store] in
                 guard let segment = handover.segment.withLock({ $0.take() }) else { return nil }

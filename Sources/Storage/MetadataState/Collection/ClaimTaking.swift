@@ -71,7 +71,9 @@ extension OutsideClaim {
     /// Refuses the claim of a cluster that has collected since that time. It catches an operator's mistake, and nothing relies on it.
     package static func checkDrop(of name: String, by own: OutsideID?, activeSince: UInt64) -> OutsideSteps<Void> {
         guard let cluster = cluster(named: name) else { return .done(()) }
-        guard cluster != own else { return .refused(EngineError(.preconditionFailed, "\(name) is this cluster's own claim")) }
+        guard cluster != own else {
+            return .refused(EngineError(.preconditionFailed, "the claim \(name) is this cluster's own claim"))
+        }
         return LineageSurvey.of(cluster).then { survey in
             // A date in the future must not block the drop for ever.
             let recent = activeSince...(activeSince + LifecycleDay.real.milliseconds)
@@ -79,7 +81,7 @@ extension OutsideClaim {
             return .refused(
                 EngineError(
                     .preconditionFailed,
-                    "\(name) belongs to a cluster that was running within the last three hours; stop it for good, and try again later"
+                    "the claim \(name) belongs to a cluster that was running within the last three hours; stop it for good, and try again later"
                 ))
         }
     }

@@ -19,6 +19,8 @@ package struct CollectionRound: Sendable {
     /// What a round knows once its horizon is in the store.
     struct Progress: Sendable {
         let horizon: UInt64
+        /// Set if the store shows only this earlier horizon. A claim beyond it can still be accepted.
+        var shownHorizon: UInt64?
         let others: [OtherLineage]
         /// In our own lineage.
         let claims: [OutsideClaim]
@@ -55,6 +57,21 @@ package struct CollectionRound: Sendable {
                     return chooseHorizon(from: record.horizon, after: nil).then {
                         collect(upTo: $0.index, $0.isLagging, survey)
                     }
+                }
+            }
+        }
+    }
+
+    /// For a store that is too full to take the horizon that `steps` has logged. - Returns: the number of deleted copies.
+    package var stepsWithoutPuts: OutsideSteps<UInt64> {
+        LineageSurvey.of(lineage).then { survey in
+            read { (state, record) throws(MetadataReadError) in
+                guard reasonToStop(survey, record, applied: try state.appliedIndex()) == nil else { return .done(0) }
+                return LineageSurvey.claimsBeforeDeleting(in: lineage).then { claims in
+                    let progress = Progress(
+                        horizon: record.horizon, shownHorizon: survey.horizon, others: record.others, claims: claims,
+                        owned: [lineage], report: Report())
+                    return deleteReleased(after: nil, progress).then { .done($0.report.deletedCount) }
                 }
             }
         }
@@ -149,6 +166,7 @@ package struct CollectionRound: Sendable {
     // MARK: Deleting
 
     private func isHeld(_ record: CopyRecord, _ progress: Progress) -> Bool {
+        if record.isWhole, let shown = progress.shownHorizon, record.release > shown { return true }
         // An inherited copy was born in another log, before every state of ours.
         let birth = record.copy.lineage == lineage ? record.copy.birth : 1
         if record.isWhole, progress.claims.contains(where: { birth <= $0.index && $0.index < record.release }) { return true }

@@ -15,7 +15,7 @@ package struct OutsideClaim: Hashable, Sendable {
 
     package static func name(ofCluster lineage: OutsideID) -> String { clusterPrefix + lineage.description }
 
-    static func cluster(named name: String) -> OutsideID? {
+    package static func cluster(named name: String) -> OutsideID? {
         name.starts(with: clusterPrefix) ? OutsideID(name.dropFirst(clusterPrefix.count)) : nil
     }
 
