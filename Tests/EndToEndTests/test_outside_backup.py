@@ -150,13 +150,14 @@ def test_a_second_cluster_and_the_original_do_not_harm_each_other(make, outside,
     expect(start(third), contents)
 
 
-def test_a_survivor_without_a_quorum_takes_a_claim(make, tmp_path):
+def test_a_survivor_without_a_quorum_makes_backups_with_and_without_a_claim(make, tmp_path):
     survivor = make(2)
     survivor.cluster.start()
     contents = fill(survivor)
     survivor.cluster.nodes[1].kill()
     path = tmp_path / "survivor.snap"
-    claim = backups.create(survivor, path, consistency="eventual")["claim"]
+    claim = backups.create(survivor, tmp_path / "claimed.snap", consistency="eventual")["claim"]
+    assert "claim" not in backups.create(survivor, path, consistency="eventual", without_claim=True)
     heir = make()
     assert restore_into(heir, path).returncode == 0
     expect(start(heir), contents)
@@ -170,7 +171,11 @@ def test_what_fails_says_why_and_leaves_no_claim(make, outside, make_outside, tm
     path, bare, failed = tmp_path / "whole.snap", tmp_path / "bare.snap", tmp_path / "failed.snap"
     kept = {backups.create(node, path)["claim"], backups.create(node, bare, with_data=False)["claim"]}
     with outside.proxy.fault("denied", method="PUT", part="backup-", after=1):
-        assert "the claim could not be made" in snapshot("create", node, failed).err
+        assert "pass --without-claim" in snapshot("create", node, failed).err
+    unclaimed = tmp_path / "unclaimed.snap"
+    with outside.proxy.fault("down"):
+        assert snapshot("create", node, unclaimed, "--with-data", "--without-claim").code == 0
+    assert "claim     none" in backups.run("snapshot", "inspect", "--path", unclaimed).stdout
     (body,) = bodies(node).values()
     body.unlink()
     assert "cannot be read" in snapshot("create", node, failed, "--with-data").err
@@ -196,7 +201,7 @@ def test_what_fails_says_why_and_leaves_no_claim(make, outside, make_outside, tm
     delete(node, "/far/a")
     wait_until(lambda: len(outside.copies()) == 1, 60, "the deleted object is collected")
     assert snapshot("restore", node, stale, "--yes").document["code"] == "BodiesCollected"
-    done = restore_into(make(), stale)
+    done = restore_into(make(), unclaimed)
     assert done.returncode == 65 and "horizon has passed" in done.stderr
     assert claims(node) == set()
     assert "dropped earlier" in snapshot("delete", node, stale, "--yes").err and not stale.exists()

@@ -186,7 +186,7 @@ package final class BackupExporter: Sendable {
         do throws(BackupError) {
             let (snapshot, created) = (exported.snapshot, clock())
             claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) in
-                try StateClaim.of(snapshot, for: .file(created: created), source.outside.settings)
+                request.skipsClaim ? nil : try StateClaim.of(snapshot, for: .file(created: created), source.outside.settings)
             }
             let skipsLost = request.withData && request.skipsLost
             let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []

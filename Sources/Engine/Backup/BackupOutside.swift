@@ -10,7 +10,7 @@ package struct BackupOutside: Hashable, Sendable {
     }
 
     package var lineage: OutsideID
-    /// Nil if no body is in an outside store.
+    /// Nil if no body is in an outside store, or if the file was written without a claim.
     package var claim: String?
     package var stores: [Store]
 

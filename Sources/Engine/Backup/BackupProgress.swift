@@ -8,6 +8,8 @@ package struct BackupRequest: Hashable, Sendable {
     package var withData: Bool
     /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
     package var skipsLost = false
+    /// Works while an outside store is down, but the file is usable only until the horizon passes it.
+    package var skipsClaim = false
     /// Bytes written in a second, at most.
     package var bytesPerSecond: UInt64 = 32 << 20
 

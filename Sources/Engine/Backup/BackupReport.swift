@@ -120,7 +120,9 @@ package struct BackupReport: Encodable, Hashable, Sendable {
             rows.append(("outside", "\(store.bodies) bodies (\(store.bodyBytes) bytes) in \(store.name), not in the file"))
         }
         if let lineage { rows.append(("lineage", lineage)) }
-        if let claim { rows.append(("claim", claim)) }
+        if outsideStores?.contains(where: { $0.bodies > 0 }) == true {
+            rows.append(("claim", claim ?? "none, so the file may become unusable after keep_days"))
+        }
         rows += [
             ("store", "\(storeFiles) files (\(storeBytes) bytes)"),
             ("checked", verified ? "all checksums match" : "beginning and end only"),

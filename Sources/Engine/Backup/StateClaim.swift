@@ -64,7 +64,9 @@ package struct StateClaim: Sendable {
         for (record, client) in stores {
             let refusal: BackupError?
             do throws(EngineError) { refusal = try await take(in: client, record) } catch {
-                throw Task.isCancelled ? .stopped : .outsideStore(reason: "the claim could not be made: \(error.detail)")
+                if Task.isCancelled { throw .stopped }
+                let advice = name.hasPrefix(BackupFormat.claimPrefix) ? ". For a short-lived backup, pass --without-claim" : ""
+                throw .outsideStore(reason: "the claim could not be made: \(error.detail)\(advice)")
             }
             guard let refusal else { continue }
             guard skipsLost else { throw refusal }

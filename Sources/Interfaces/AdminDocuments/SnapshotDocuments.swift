@@ -18,6 +18,8 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     package var consistency: Consistency?
     /// With data: leave out the objects whose bodies are missing or damaged, instead of failing.
     package var skipLost: Bool?
+    /// Take no claim on the bodies in outside stores.
+    package var withoutClaim: Bool?
 
     package init(path: String, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil, skipLost: Bool? = nil) {
         self.skipLost = skipLost

@@ -29,6 +29,9 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
     var withData = false
 
+    @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
+    var withoutClaim = false
+
     mutating func run() async throws {
         let configuration = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
         // Opening would create an empty state, and a mistyped path would yield an empty backup.
@@ -60,6 +63,7 @@ struct CreateSnapshot: AsyncParsableCommand {
         let exporter = BackupExporter(
             engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: configuration.logger)
         var request = BackupRequest(path: AbsolutePath.of(path), withData: withData)
+        request.skipsClaim = withoutClaim
         request.bytesPerSecond = .max
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) { result = .success(try await exporter.create(request)) } catch { result = .failure(error) }

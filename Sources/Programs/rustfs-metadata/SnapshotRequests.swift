@@ -22,6 +22,7 @@ struct SnapshotRequests: SnapshotAdministration {
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
         var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
         backup.skipsLost = request.skipLost ?? false
+        backup.skipsClaim = request.withoutClaim ?? false
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
         if request.consistency != .eventual { try await awaitNewestState() }
         do throws(BackupError) {

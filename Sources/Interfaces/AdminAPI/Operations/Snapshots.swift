@@ -21,11 +21,13 @@ extension AdminRoute {
     static let createSnapshot = AdminRoute(
         .POST, "/metadata/snapshots", action: "create-snapshot", hasBody: true
     ) { call throws(AdminError) in
-        let fields = try RequestFields(call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost"])
-        let request = SnapshotFileRequest(
+        let fields = try RequestFields(
+            call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost", "without_claim"])
+        var request = SnapshotFileRequest(
             path: try fields.text("path"), withData: try fields.flag("with_data"),
             rateMib: try fields.number("rate_mib", in: 1...100_000), consistency: try fields.choice("consistency"),
             skipLost: try fields.flag("skip_lost"))
+        request.withoutClaim = try fields.flag("without_claim")
         if request.skipLost == true, request.withData != true {
             throw .malformed("skip_lost needs with_data, because no bodies are read without it.")
         }

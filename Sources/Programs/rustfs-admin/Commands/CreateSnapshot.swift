@@ -22,6 +22,9 @@ struct CreateSnapshot: AdminCommand {
     @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
     var withData = false
 
+    @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
+    var withoutClaim = false
+
     @Flag(help: "With --with-data: leave out the objects whose bodies are missing or damaged, and list them.")
     var skipLost = false
 
@@ -34,8 +37,9 @@ struct CreateSnapshot: AdminCommand {
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
         if skipLost, !withData { throw .usage("--skip-lost needs --with-data, because no bodies are read without it.") }
         let node = client.firstNode
-        let request = SnapshotFileRequest(
+        var request = SnapshotFileRequest(
             path: path, withData: withData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
+        if withoutClaim { request.withoutClaim = true }
         _ = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
         let (export, bytes) = try await follow("writing the snapshot", at: "/metadata/snapshots") {
             (target) throws(AdminFailure) in
@@ -90,10 +94,14 @@ struct CreateSnapshot: AdminCommand {
 
     private func warn(about export: SnapshotExportDocument) {
         if let count = export.bodiesOmitted {
-            let objects = export.claim == nil ? "all objects" : "the local objects"
+            let objects = export.claim == nil && !withoutClaim ? "all objects" : "the local objects"
             Console.warn(
                 "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. Add --with-data for a full backup."
             )
+        }
+        if withoutClaim {
+            Console.warn(
+                "rustfs-admin: warning: no claim keeps the file's outside bodies, so it may become unusable after keep_days.")
         }
         if let count = export.lostCount {
             Console.warn(
