@@ -65,12 +65,12 @@ def start_move(node, bucket, where):
     assert run.code == 0, run
 
 
-def moves(node):
-    return ask(node, "GET", "/default-place")[1]["moves"]
+def moves(node, bucket):
+    return ask(node, "GET", f"/buckets/{bucket}/place")[1]["moves"]
 
 
-def wait_for_moves(node):
-    wait_until(lambda: (now := moves(node))["pending"] == 0 and not now["buckets"], 60, lambda: moves(node))
+def wait_for_moves(node, bucket):
+    wait_until(lambda: (now := moves(node, bucket))["pending"] == 0 and not now["buckets"], 60, lambda: moves(node, bucket))
 
 
 def remove(cluster, objects):
@@ -115,7 +115,7 @@ def test_a_new_leader_finishes_a_move_and_leftover_files_go_by_themselves(cluste
         fault.wait()
         leader.kill()
     cluster.wait_for_leader()
-    wait_for_moves(follower)
+    wait_for_moves(follower, "resumed")
     leader.start()
     bodies.wait_for_no_bodies(cluster.nodes)
     # As after a power cut that undoes the deletions.
@@ -138,16 +138,29 @@ def test_a_stalled_store_and_a_damaged_body_hold_up_no_other_move(cluster, store
         fault.wait()
         start_move(leader, "damaged", "cold")
         bodies.wait_for_same_bodies(cluster.nodes, 5)
-    wait_for_moves(leader)
+    wait_for_moves(leader, "stalled")
     segment = min(cold.segments().keys() - earlier.keys())
     cold.flip(segment)
     start_move(leader, "damaged", "local")
-    assert segment in wait_until(lambda: moves(cluster.wait_for_leader()).get("problem"), 60, "a problem")
-    assert moves(leader)["pending"] == 1
+    assert segment in wait_until(lambda: moves(cluster.wait_for_leader(), "damaged").get("problem"), 60, "a problem")
+    assert moves(leader, "damaged")["pending"] == 1
     cold.flip(segment)
-    wait_for_moves(leader)
+    wait_for_moves(leader, "damaged")
     assert wrong(leader, objects) == []
     remove(cluster, objects)
+
+
+def test_a_store_that_refuses_reads_gets_no_further_uploads(cluster, stores):
+    proxy, leader = stores[0].proxy, cluster.wait_for_leader()
+    fill(leader, "unread", [SIZE])
+    before = proxy.count("PUT", "/bodies/")
+    with proxy.fault("denied", "GET", "/bodies/") as fault:
+        start_move(leader, "unread", "far")
+        wait_until(lambda: moves(cluster.wait_for_leader(), "unread").get("problem"), 60, "a problem")
+        fault.wait(fault.hits + 1)
+        assert proxy.count("PUT", "/bodies/") == before + 1
+    wait_for_moves(leader, "unread")
+    bodies.wait_for_no_bodies(cluster.nodes)
 
 
 def test_transitions_move_versions_to_the_stores_of_their_classes(cluster, stores):

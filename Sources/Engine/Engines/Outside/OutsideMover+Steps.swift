@@ -59,6 +59,7 @@ extension OutsideMover {
         let writer: any ObjectBodyWriter
         var reserved: OutsideCopy?
         if let store = attempt.move.target.store {
+            try await requireReads(from: store)
             let made = try await outside.makeWriter(copying: body.id, to: store)
             writer = made
             reserved = made.copy
@@ -83,10 +84,23 @@ extension OutsideMover {
             attempt = await propose([attempt], &failures).first ?? attempt
             if let failure = failures[body.id] { throw failure }
         } catch {
+            if case .readBack(let copy) = attempt.step { unread.withLock { $0[copy.store] = (body, copy, .now) } }
             // This is safe after an unknown outcome too, because it leaves a copy alone that the state has named.
             await writer.abort()
             throw error
         }
+    }
+
+    /// Nothing more is uploaded to a store while it fails reads. The hour keeps one bad key from stopping all moves for good.
+    private func requireReads(from store: String) async throws(EngineError) {
+        guard let last = unread.withLock({ $0[store] }), last.time.duration(to: .now) < .seconds(3600) else { return }
+        do throws(BodyStoreError) {
+            _ = try await engine.outside.makeReader(of: last.copy).read(last.body, at: 0, maxByteCount: 1)
+        } catch {
+            // The copy has probably been deleted. A store that says so is serving reads again.
+            guard error.isLoss else { throw error.reported }
+        }
+        unread.withLock { $0[store] = nil }
     }
 
     /// Empty at the body's end.

@@ -25,6 +25,8 @@ package final class OutsideMover: Sendable {
 
     let engine: any CoordinatedEngine
     let counted = Mutex(Figures())
+    /// For each store, the last copy that it took but then failed to serve.
+    let unread = Mutex<[String: (body: StoredBody, copy: OutsideCopy, time: ContinuousClock.Instant)]>([:])
     private let logger: Logger
     private let isInCharge: @Sendable () -> Bool
     private let start = ContinuousClock.now
