@@ -108,6 +108,9 @@ struct S3OutsideStoreTests {
         ])
     func checksums(header: String, value: String) async throws {
         let script: AnsweringServer.Script = { request, _ in
+            if request.head.method == .POST {
+                return Answer(body: "<DeleteResult><Deleted><Key>our/check/checksums</Key></Deleted></DeleteResult>")
+            }
             let isVerified = request.head.headers[header].contains { $0 != RequestSigner.unsignedPayload }
             // The bytes that do not match their checksum.
             return isVerified && request.body?.readableBytesView.first == 2 ? .error(400, "BadDigest") : Answer()

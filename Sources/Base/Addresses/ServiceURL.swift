@@ -14,7 +14,9 @@ package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
             throw AddressProblem("contains a fragment or characters that are not allowed in a URL")
         }
         isSecure = text.hasPrefix("https://")
-        guard isSecure || text.hasPrefix("http://") else { throw AddressProblem("does not begin with https://") }
+        guard isSecure || text.hasPrefix("http://") else {
+            throw AddressProblem("does not begin with https://\(allowsPlainText ? " or http://" : "")")
+        }
         let rest = text.dropFirst(isSecure ? 8 : 7)
         let authority = rest.prefix { $0 != "/" && $0 != "?" }
         let hasPort = authority.split(separator: "]", omittingEmptySubsequences: false).last?.contains(":") == true
