@@ -554,6 +554,7 @@ components:
         path: { type: string, description: The absolute path of a file that does not exist yet. }
         with_data: { type: boolean, default: false, description: Include the bodies of objects larger than 128 KiB. }
         skip_lost: { type: boolean, default: false, description: Skip objects whose bodies are missing or damaged instead of failing. Requires with_data. }
+        without_claim: { type: boolean, default: false, description: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days." }
         rate_mib: { type: integer, minimum: 1, maximum: 100000, description: Write at most this many MiB per second. }
         consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual, the file contains the node's local state, which may lack the latest writes. No leader is required in that case." }
     SnapshotExport:

@@ -102,7 +102,8 @@ package final class OutsideMover: Sendable {
             lane.finished(batch, failures: failures, now: now)
             if let (id, error) = failures.first {
                 counted.withLock { $0.failureCount += UInt64(failures.count) }
-                let text = "the body \(id) did not move from \(route.source ?? "local") to \(route.target ?? "local"): \(error)"
+                let text =
+                    "the body \(id) did not move from \(route.source ?? "local") to \(route.target ?? "local"): \(error.detail)"
                 problem = text
                 if nextWarning <= .now {
                     nextWarning = .now + .seconds(60)
