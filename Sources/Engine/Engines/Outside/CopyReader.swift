@@ -39,6 +39,9 @@ final class CopyReader: Sendable {
         let plan: ReadPlan?
     }
 
+    /// A longer read begins with a short GET, because Ceph loads up to 4 MiB of a range before it sends the first byte.
+    private static let longReadByteCount = 4 * Int(OutsideSegments.contentByteCount)
+
     private let bodies: OutsideBodyStore
     private let cache: SegmentCache?
     /// A read takes it out while it runs, so concurrent reads never share a stream.
@@ -53,7 +56,8 @@ final class CopyReader: Sendable {
         if cursor.run?.body != body.id || cursor.run?.blocks.contains(offset / OutsideSegments.blockByteCount) != true {
             let end = min(body.length, offset + UInt64(min(maxByteCount, ObjectDataReader.byteCountMax)))
             let continues = cursor.position?.body == body.id && cursor.position?.offset == offset
-            let planned = plan?.spans.first { _ in true }
+            let startsLongRead = cursor.position == nil && plan?.range.count ?? 0 > Self.longReadByteCount
+            let planned = startsLongRead ? nil : plan?.spans.first { _ in true }
             let read = Read(
                 body: body, copy: copy, store: try bodies.store(named: copy.store),
                 blocks: BlockRun.blocks(covering: offset..<end),
