@@ -90,7 +90,7 @@ class Bench:
             "access_key": direct.access_key, "secret_key_file": str(key),
         }
         extra = f"log: {{level: warning}}\nstores: [{json.dumps(store)}]\n"
-        cluster = Cluster(self.directory / name, storage={"cache_bytes": cache_bytes}, data_directories=disks, extra=extra)
+        cluster = Cluster(self.directory / name, self.options.nodes, storage={"cache_bytes": cache_bytes}, data_directories=disks, extra=extra)
         with contextlib.closing(cluster):
             ours = Side([node.s3_port for node in cluster.start().nodes], name)
             for side in (ours, direct, direct._replace(bucket=store["bucket"])):
@@ -195,6 +195,7 @@ PARTS = {"large": Bench.large, "first-byte": Bench.first_byte, "small": Bench.sm
 def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench outside")
     parser.add_argument("--only", type=some_of(PARTS), default=list(PARTS))
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=3)
     parser.add_argument("--rounds", type=amount, default=3)
     parser.add_argument("--seconds", type=positive, default=2)
     parser.add_argument("--size", type=amount, default=256 * MIB)
