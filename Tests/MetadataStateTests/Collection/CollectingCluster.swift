@@ -12,7 +12,7 @@ final class CollectingCluster: CollectionState {
     static let keep: UInt64 = 100
 
     let bucket: Bucket
-    var state = OutsideState(lineage: .random())
+    var state = OutsideState(lineage: .unused())
     var records: [CopyRecord] = []
     var index: UInt64 = 1
 
@@ -73,7 +73,7 @@ final class CollectingCluster: CollectionState {
     func backup(_ name: String) throws -> CollectingCluster? { try run(claiming(name)) ? clone() : nil }
 
     func restored(into replaced: CollectingCluster? = nil) throws -> CollectingCluster? {
-        let (next, lineage) = (clone(), OutsideID.random())
+        let (next, lineage) = (clone(), OutsideID.unused())
         guard try run(ClaimTaking(restoringAs: lineage, of: state.lineages, at: index).steps(in: "far")) else { return nil }
         next.state.lineages.fork(to: lineage, at: index, stores: ["far"])
         if let replaced { next.state.lineages.succeed(replaced.state.lineages, stores: ["far"]) }
@@ -143,4 +143,8 @@ final class CollectingCluster: CollectionState {
         }
         return nil
     }
+}
+
+extension OutsideID {
+    static func unused() -> OutsideID { OutsideID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
 }

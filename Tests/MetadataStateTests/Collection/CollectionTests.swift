@@ -67,7 +67,7 @@ struct CollectionTests {
                 }
                 cluster.release(copy)
                 var round = cluster.round()
-                var claim = ClaimTaking(restoringAs: .random(), of: file.state.lineages, at: file.index).steps(in: "far")
+                var claim = ClaimTaking(restoringAs: .unused(), of: file.state.lineages, at: file.index).steps(in: "far")
                 _ = try cluster.advance(&round, by: head)
                 _ = try file.advance(&claim, by: claimed)
                 _ = try cluster.run(round)
@@ -172,7 +172,7 @@ struct CollectionTests {
         cluster.release(shared)
         #expect(try cluster.collect().isStopped)
 
-        let fork = LineageFork(from: cluster.state.lineage, at: cluster.index, to: .random())
+        let fork = LineageFork(from: cluster.state.lineage, at: cluster.index, to: .unused())
         try cluster.run(fork.prepare(cluster.state.lineages[store: "far"]))
         cluster.apply(fork.change(store: "far"))
         let own = cluster.put()

@@ -15,9 +15,6 @@ package struct OutsideID: FieldRecord, Comparable, CustomStringConvertible {
         guard description == text else { return nil }
     }
 
-    /// For proposers. The state machine takes its ids from the log.
-    package static func random() -> OutsideID { OutsideID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)) }
-
     package var description: String { high.hexadecimal + low.hexadecimal }
 
     package static func < (left: OutsideID, right: OutsideID) -> Bool { (left.high, left.low) < (right.high, right.low) }

@@ -2,12 +2,6 @@ package import BodyIdentity
 
 /// The keys in `system` of docs/formats/outside-state.md.
 extension KeySchema {
-    /// Replaces `schemaVersion` once the state has an outside store. Earlier releases, which would take its bodies for lost files,
-    /// then refuse to open it.
-    package static let outsideSchemaVersion: UInt32 = 3
-
-    package static func supports(_ version: UInt32) -> Bool { version == schemaVersion || version == outsideSchemaVersion }
-
     package static let outside = Array("outside".utf8)
     package static let copyPrefix = Array("outside/copy/".utf8)
     package static let reservedCopyPrefix = Array("outside/reserved/".utf8)

@@ -21,6 +21,11 @@ package struct BucketID: Hashable, Sendable, Comparable {
 package enum KeySchema {
     /// What the "format" record holds, unless it is `outsideSchemaVersion`. A store with any other number is refused.
     package static let schemaVersion: UInt32 = 2
+    /// Replaces `schemaVersion` once the state has an outside store. Earlier releases, which would take its bodies for lost files,
+    /// then refuse to open it.
+    package static let outsideSchemaVersion: UInt32 = 3
+
+    package static func supports(_ version: UInt32) -> Bool { version == schemaVersion || version == outsideSchemaVersion }
 
     /// What each batch writes anew (counters, positions, sessions) is told apart by the front of its key, as far as the node in
     /// `replication/session/`. Keys that are written once leave a hint each until the memtable is flushed.
