@@ -48,7 +48,7 @@ def far(stores):
 @pytest.fixture(scope="module")
 def nodes(workspace, stores):
     """Each bucket is named after its place, and has the object `large`."""
-    extra = stores_section(stores["far"], stores["hasty"].settings(timeout_seconds=2))
+    extra = stores_section(stores["far"], stores["hasty"].settings(timeout_seconds=5))
     with contextlib.closing(Cluster(workspace / "outside-faults", storage={"cache_bytes": 0}, extra=extra)) as cluster:
         node = cluster.start().nodes[0]
         for name in ("local", *stores):
