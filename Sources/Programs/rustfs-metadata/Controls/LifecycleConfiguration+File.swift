@@ -8,16 +8,16 @@ extension LifecycleConfiguration {
     /// Reads S3's XML, or the JSON of the AWS CLI and of `mc ilm rule export`, with the checks that S3 applies.
     init(file: String, stores: [String: String]) throws(AdminError) {
         var document = try Self.document(file)
+        // The AWS CLI prints this header next to the rules.
+        let header = "TransitionDefaultMinimumObjectSize"
+        let varies = document.value(header) == "varies_by_storage_class"
+        document.children.removeAll { $0.name == header }
         // S3 would choose random ids, which tell nothing in a preview.
         for (index, rule) in document.children.enumerated() where rule.name == "Rule" && rule.child("ID")?.text.isEmpty != false
         {
             document.children[index].children =
                 rule.children.filter { $0.name != "ID" } + [.init(name: "ID", text: "(rule \(index + 1))")]
         }
-        // The AWS CLI prints this header next to the rules.
-        let header = "TransitionDefaultMinimumObjectSize"
-        let varies = document.value(header) == "varies_by_storage_class"
-        document.children.removeAll { $0.name == header }
         do throws(S3Error) {
             self = try LifecycleConfiguration(document)
             variesMinimumSize = varies
