@@ -415,6 +415,19 @@ paths:
       responses:
         "200": { description: The findings, content: { application/json: { schema: { $ref: "#/components/schemas/Scrub" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /stores/{id}/sweep:
+    post:
+      summary: Delete the stray segments in the cluster's own lineage
+      description: |
+        A copy of the data directories loses the bodies that it wrote. It is `Refused` if the store shows that there is one.
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the outside store., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
   /claims:
     get:
       summary: List the claims and lineages in all outside stores

@@ -22,7 +22,7 @@ struct CredentialTests {
         (.POST, "/released/discard", "{}"), (.GET, "/stores", nil), (.POST, "/stores/s/check", "{}"),
         (.POST, "/stores/s/scrub", "{}"), (.GET, "/claims", nil), (.POST, "/claims/drop", "{}"),
         (.POST, "/lineages/3/adopt", "{}"), (.GET, "/buckets/b/place", nil), (.POST, "/buckets/b/place", "{}"),
-        (.GET, "/default-place", nil), (.POST, "/default-place", "{}"),
+        (.GET, "/default-place", nil), (.POST, "/default-place", "{}"), (.POST, "/stores/s/sweep", "{}"),
     ]
 
     @Test("No operation is carried out for nobody, and each try is in the log", arguments: operations)

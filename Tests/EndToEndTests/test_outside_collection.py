@@ -109,10 +109,25 @@ def test_the_scrub_names_what_is_wrong_and_deletes_nothing(start, outside):
         assert ask(node, "POST", "/stores/far/scrub", {})[0] == 503
 
 
+def test_late_segments_and_the_remains_of_a_check_do_not_stay(start, outside):
+    node = start(engine="local")
+    kept, (late,) = write(node, outside, "kept"), write(node, outside, "late")
+    assert node.client().request("DELETE", "/far/late").status == 204
+    wait_until(lambda: list(outside.segments()) == kept, 60, "the copy is collected")
+    outside.put("check/trial-1-ab/b/1", b"left")
+    wait_until(lambda: not outside.keys("check/"), 20, "the check's object is collected")
+
+    outside.put(late, b"late")
+    assert rustfs_admin("store", "sweep", "far", node=node).code == 64
+    assert late in outside.segments()
+    assert rustfs_admin("store", "sweep", "far", "--yes", node=node).code == 0
+    assert list(outside.segments()) == kept
+
+
 def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     heir, other = start(engine="local"), start(engine="local")
     kept, lineage = write(heir, outside, "kept"), stores(other)["lineage"]
-    write(other, outside, "left")
+    (left,) = write(other, outside, "left")
     wait_until(lambda: outside.keys(f"{lineage}/horizon/"), 60, "the first round")
     own = stores(heir)["lineage"]
     for refused, reason in ((lineage, f"claimed by cluster-{lineage}"), (own, "already owns"), ("0" * 32, "No outside store")):
@@ -125,6 +140,11 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     assert rustfs_admin("store", "adopt", lineage, "--yes", node=heir).code == 0
     wait_until(lambda: list(outside.keys(lineage)) == [f"{lineage}/horizon/ended-{own}"], 60, lambda: outside.keys(lineage))
     assert list(outside.segments()) == kept
+
+    outside.put(left, b"late")
+    wait_until(lambda: "abandoned" in rustfs_admin("store", "claims", node=heir).out, 20, "the late segment is noticed")
+    assert rustfs_admin("store", "adopt", lineage, "--yes", node=heir).code == 0
+    wait_until(lambda: list(outside.segments()) == kept, 60, "the second sweep")
 
 
 def test_a_directory_that_was_rolled_back_deletes_nothing_until_it_has_a_new_lineage(start, outside, tmp_path):
@@ -141,6 +161,7 @@ def test_a_directory_that_was_rolled_back_deletes_nothing_until_it_has_a_new_lin
     node.start().cluster.wait_until_ready()
 
     wait_until(lambda: "rolled back" in stores(node)["stores"][0].get("collector_problem", ""), 60, lambda: stores(node))
+    assert "rolled back" in rustfs_admin("store", "sweep", "far", "--yes", node=node).err
     assert [each["key"] for each in ask(node, "POST", "/stores/far/scrub", {})[1]["findings"]] == lost
     assert rustfs_admin("store", "adopt", lineage, "--yes", node=node).code == 0
     kept += write(node, outside, "new")

@@ -49,4 +49,15 @@ struct OutsideStoreCheckTests {
         #expect(check.findings.filter { $0.outcome == .failed }.map(\.name).joined() == flaw)
         #expect(await store.objects.isEmpty)
     }
+
+    @Test("A check removes what crashed ones left, but not the objects of a running check or of someone else")
+    func leftovers() async {
+        let store = FlawedStore("")
+        let kept: Set = ["check/trial-\(LocalEngineConfiguration.systemClock())-ab/b/1", "check/other-1-ab/b/1"]
+        for key in kept.union(["check/trial-1-ab/b/1", "check/trial-\(UInt64.max)-ab/b/1", "check/space"]) {
+            await store.put(key, ByteBuffer())
+        }
+        #expect(await OutsideStoreCheck(store).hasPassed)
+        #expect(await Set(store.objects.keys) == kept)
+    }
 }

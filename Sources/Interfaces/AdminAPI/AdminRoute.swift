@@ -42,7 +42,7 @@ package struct AdminRoute: Sendable {
         .createSnapshot, .restore, .restoreSnapshot, .rewindBucket, .access, .verifyByGet, .listBuckets, .bucketInfo,
         .listQuotas, .setQuota, .lifecycle, .pauseLifecycle, .resumeLifecycle, .confirmClock, .previewLifecycle,
         .encryptionStatus, .keyUsage, .rewrapKeys, .listLeases, .leaseInfo, .revokeLease, .listReleased, .discardReleased,
-        .listStores, .checkStore, .scrubStore, .listClaims, .dropClaim, .adoptLineage, .bucketPlace, .placeBucket,
+        .listStores, .checkStore, .scrubStore, .sweepStore, .listClaims, .dropClaim, .adoptLineage, .bucketPlace, .placeBucket,
         .defaultPlace, .placeByDefault,
     ]
 

@@ -79,6 +79,97 @@ struct CollectionTests {
         #expect(outcomes.count == 2)
     }
 
+    @Test(arguments: [1, 2, 5], [false, true])
+    func aClaimIsObeyedHoweverOftenItsVoucherIsReplaced(handoverCount: Int, isAdopting: Bool) throws {
+        let copy = cluster.put()
+        let file = try #require(try cluster.backup("b0"))
+        let collector = isAdopting ? CollectingCluster(cluster.bucket) : cluster
+        cluster.release(copy)
+        try cluster.collect()
+        if isAdopting {
+            collector.apply(Adoption(of: file.state.lineage, by: collector.state.lineage, store: "far").change)
+            try cluster.drop(cluster.claimName)
+            _ = try collector.run(collector.round())
+        }
+        var (round, count) = (collector.round(), 0)
+        while try collector.advance(&round, by: 1) == nil {
+            // The first listing is the survey, which decides no deletion.
+            while count <= handoverCount, case .list("\(file.state.lineage)/claims/", _, let next) = round {
+                let before = cluster.bucket.keys.filter { $0.hasPrefix("\(file.state.lineage)/claims/") }
+                #expect(try file.backup("b\(count + 1)") != nil)
+                try file.drop("b\(count)", file.claimName)
+                count += 1
+                // A listing only has to show the keys that exist from its start to its end.
+                round = next(before.intersection(cluster.bucket.keys).sorted(), true)
+            }
+        }
+        #expect(count > handoverCount)
+        #expect(cluster.segmentCounts(copy) == [2])
+        try file.drop("b\(count)")
+        try collector.collect()
+        #expect(cluster.segmentCounts(copy) == [0])
+    }
+
+    @Test func aVoucherThatIsDroppedBeforeItIsRegisteredDoesNotCount() throws {
+        let copy = cluster.put()
+        let file = try #require(try cluster.backup("old"))
+        cluster.release(copy)
+        try cluster.collect()
+        var claim = file.claiming("new")
+        while try file.advance(&claim, by: 1) == nil {
+            if case .put(let key, _) = claim, key.hasSuffix("-old") { try file.drop("old") }
+        }
+        #expect(try !file.run(claim))
+    }
+
+    @Test func theBackupsOfARestoredClusterShareOneVoucher() throws {
+        let copy = cluster.put()
+        let child = try #require(try cluster.restored())
+        _ = try child.backup("b0")
+        cluster.release(copy)
+        try cluster.collect()
+        for count in 0..<4 {
+            #expect(try child.backup("b\(count + 1)") != nil)
+            try child.drop("b\(count)")
+        }
+        #expect(cluster.bucket.keys.count { $0.hasPrefix("\(cluster.state.lineage)/horizon/voucher-") } == 1)
+    }
+
+    @Test func aSweepDeletesOnlyTheSegmentThatCameLate() throws {
+        let (live, held, reserved, late) = (cluster.put(), cluster.put(), cluster.put(isWhole: false), cluster.put())
+        cluster.release(late)
+        _ = try cluster.backup("b")
+        cluster.release(held)
+        try cluster.collect()
+        cluster.bucket.keys.insert(late.key(segment: 1))
+        try cluster.run(CollectionRound.sweepOwn(cluster.state.lineage, in: "far"))
+        #expect(cluster.segmentCounts(live, held, reserved, late) == [2, 2, 2, 0])
+    }
+
+    @Test(arguments: [false, true]) func aSweepSparesWhatACloneWrote(hasCollected: Bool) throws {
+        let clone = cluster.clone()
+        let copy = clone.put()
+        if hasCollected {
+            try clone.collect()
+            cluster.index += 100
+        }
+        for _ in 0..<2 {
+            #expect(throws: EngineError.self) { try cluster.run(CollectionRound.sweepOwn(cluster.state.lineage, in: "far")) }
+            cluster.index += 100
+        }
+        #expect(cluster.segmentCounts(copy) == [2])
+    }
+
+    @Test func adoptingALineageAgainSweepsItAgain() throws {
+        let kept = cluster.put()
+        let heir = try #require(try cluster.restored(into: cluster))
+        try heir.collect()
+        let late = cluster.put()
+        try heir.adopt(cluster)
+        try heir.collect()
+        #expect(heir.segmentCounts(kept, late) == [2, 0])
+    }
+
     @Test func aChainOfRestoresKeepsInheritedCopiesUntilItsLastLinkLetsGo() throws {
         let copy = cluster.put()
         let first = try #require(try cluster.backup("first"))

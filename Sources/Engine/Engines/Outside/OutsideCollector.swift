@@ -68,6 +68,7 @@ package final class OutsideCollector: Sendable {
                 passed: passed,
                 appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max))
             record(try await complete(round, in: store.name), of: store.name)
+            await OutsideStoreCheck.removeLeftovers(in: store.client)
             return true
         } catch {
             guard !Task.isCancelled, isInCharge() else { return false }
@@ -146,12 +147,13 @@ package final class OutsideCollector: Sendable {
             let known = try await engine.view(.linearizable).outside?.lineages
             for survey in surveys {
                 let id = survey.lineage
+                // A segment can arrive after we have emptied and forgotten its lineage.
+                let owners = [id] + survey.adopters.filter { $0 != known?.own }
                 if id == known?.own {
                     found.append((store, id, "own"))
                 } else if let other = known?[store: store].others.first(where: { $0.id == id }) {
                     found.append((store, id, other.phase == .inherited ? "inherited" : "adopted"))
-                } else if surveys.contains(where: { $0.hasOwner && ($0.lineage == id || survey.adopters.contains($0.lineage)) })
-                {
+                } else if surveys.contains(where: { $0.hasOwner && owners.contains($0.lineage) }) {
                     if !survey.claims.isEmpty { found.append((store, id, "foreign")) }
                 } else if try await perform(LineageSurvey.hasBodies(in: id), in: store) {
                     found.append((store, id, "abandoned"))
@@ -178,6 +180,12 @@ package final class OutsideCollector: Sendable {
         }
         guard failures.isEmpty else { throw EngineError(.outsideStore, failures.joined(separator: "; ")) }
         return count > 0
+    }
+
+    /// Deletes the strays in the cluster's own lineage. The operator has confirmed that no clone needs them.
+    package func sweep(_ store: String) async throws(EngineError) {
+        guard let state = try await engine.view(.linearizable).outside, state[store: store] != nil else { return }
+        try await perform(CollectionRound.sweepOwn(state.lineage, in: store), in: store)
     }
 
     /// Deletion begins after `keep_days`. Adopting the cluster's own lineage ends a stop that a clone or a rollback has caused.

@@ -1,3 +1,4 @@
+import MetadataState
 import NIOCore
 
 /// Tries everything that we assume of an outside store, with objects of its own below `check/`.
@@ -23,6 +24,7 @@ package struct OutsideStoreCheck: Sendable {
         let trial = StoreTrial(store: store.withShortPages)
         await step("access", "the bucket can be listed") { try await trial.expectListing([]) }
         guard hasPassed else { return }
+        await Self.removeLeftovers(in: store)
         await step("missing keys", "they are told apart from other errors") { try await trial.expectMissing() }
         guard hasPassed else { return }
         await step("writing", "a write can be read and listed at once, and repeated") { try await trial.write() }
@@ -40,8 +42,26 @@ package struct OutsideStoreCheck: Sendable {
         // In a task of its own, because the failure may have been a cancellation.
         let gone = await Task { try? await store.delete(trial.keys) }.value
         if gone != Set(trial.keys) {
-            findings.append(Finding("cleaning up", .warning, "objects may be left below \(trial.folder); you can delete them"))
+            findings.append(
+                Finding(
+                    "cleaning up", .warning,
+                    "objects may be left below \(trial.folder) until a check or the collector removes them a day from now"))
         }
+    }
+
+    /// Deletes what interrupted checks and probes have left. A wrong clock can at worst fail a check that is running.
+    /// Failures and further pages wait for the next call.
+    static func removeLeftovers(in store: any OutsideStore) async {
+        guard let page = try? await store.list(prefix: "check/", after: nil) else { return }
+        let now = LocalEngineConfiguration.systemClock()
+        let keys = page.entries.map(\.key).filter { key in
+            // Nothing reads these two.
+            if key == "check/space" || key == "check/checksums" { return true }
+            let fields = key.split(separator: "-")
+            guard fields.count == 3, fields[0] == "check/trial", let time = UInt64(fields[1]) else { return false }
+            return max(time, now) - min(time, now) > LifecycleDay.real.milliseconds
+        }
+        if !keys.isEmpty { _ = try? await store.delete(keys) }
     }
 
     private mutating func step(_ name: String, _ claim: String, _ body: () async throws -> Void) async {
@@ -55,7 +75,8 @@ package struct OutsideStoreCheck: Sendable {
 
 private struct StoreTrial: Sendable {
     let store: any OutsideStore
-    let folder = "check/\(String(UInt64.random(in: 0...UInt64.max), radix: 16))/"
+    let folder =
+        "check/trial-\(LocalEngineConfiguration.systemClock())-\(String(UInt64.random(in: 0...UInt64.max), radix: 16))/"
     /// A little more than a segment with its checksums. The pattern's length is a prime, so that shifted bytes differ.
     let segment: ByteBuffer = {
         let pattern = ByteBuffer(bytes: (0..<4099).map { _ in UInt8.random(in: 0...255) })

@@ -4,6 +4,10 @@ import TextFormats
 extension S3OutsideStore {
     private typealias Verdict = (outcome: OutsideStoreCheck.Finding.Outcome, detail: String)
 
+    private static let unseenRules =
+        "a rule that expires objects would destroy bodies for good, and this server could not warn you: "
+        + "allow the key s3:GetLifecycleConfiguration, or make sure that the bucket never has such a rule"
+
     package var withShortPages: any OutsideStore {
         var store = self
         store.pageKeyCountMax = 2
@@ -34,7 +38,7 @@ extension S3OutsideStore {
                 guard try await setting("object-lock")?.value("ObjectLockEnabled") == "Enabled" else { return (.passed, "off") }
                 return (.failed, "it is enabled, so segments could not be deleted: use a bucket without it")
             },
-            await finding("lifecycle rules") {
+            await finding("lifecycle rules", risk: Self.unseenRules) {
                 let verdicts = (try await setting("lifecycle")?.children ?? []).compactMap { verdict(onRule: $0) }
                 let worst = verdicts.first { $0.outcome == .failed } ?? verdicts.first
                 return worst ?? (.passed, "none deletes or moves our objects")
@@ -43,7 +47,8 @@ extension S3OutsideStore {
     }
 
     /// A key with few permissions cannot read the bucket's settings, and is still good enough for everything else.
-    private func finding(_ name: String, _ judge: () async throws -> Verdict) async throws(OutsideStoreError)
+    private func finding(_ name: String, risk: String? = nil, _ judge: () async throws -> Verdict)
+        async throws(OutsideStoreError)
         -> OutsideStoreCheck.Finding
     {
         do {
@@ -51,7 +56,8 @@ extension S3OutsideStore {
             return .init(name, verdict.outcome, verdict.detail)
         } catch {
             guard (error as? S3Failure)?.isTransient == false else { throw client.classify(error) }
-            return .init(name, .warning, "could not be checked: \(error)".printable)
+            let consequence = risk.map { "; \($0)" } ?? ""
+            return .init(name, .warning, "could not be checked: \(error)".printable + consequence)
         }
     }
 

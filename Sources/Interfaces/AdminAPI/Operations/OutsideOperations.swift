@@ -18,6 +18,13 @@ extension AdminRoute {
         return AdminJSON.encode(try await call.controls.scrub(store: String(call.pathID)))
     }
 
+    static let sweepStore = AdminRoute(.POST, "/stores/{id}/sweep", action: "sweep-store", hasBody: true) {
+        call throws(AdminError) in
+        _ = try RequestFields(call.body, known: [])
+        try await call.controls.sweep(store: String(call.pathID))
+        return AdminJSON.encode(OutcomeDocument.done)
+    }
+
     /// Sends many requests to the stores.
     static let listClaims = AdminRoute(.GET, "/claims", action: "list-claims", refusesCrossSite: true) {
         call throws(AdminError) in

@@ -6,7 +6,7 @@ struct StoreCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store", abstract: "Inspect and maintain the outside stores that hold large bodies.",
         discussion: "Stores are defined under 'stores' in the nodes' configuration. See docs/operations/outside-store.md.",
-        subcommands: [List.self, Check.self, Scrub.self, Claims.self, DropClaim.self, Adopt.self])
+        subcommands: [List.self, Check.self, Scrub.self, Sweep.self, Claims.self, DropClaim.self, Adopt.self])
 
     /// Listing a large store takes long, and the node gives up on a silent one by itself.
     static let secondsDefault = 24 * 3600
@@ -74,6 +74,29 @@ struct StoreCommands: ParsableCommand {
                 client, "/stores/\(name.text)/scrub", posting: emptyBody, secondsDefault: secondsDefault)
             connection.output.show(json: AdminJSON.encode(scrub), lines: scrub.lines)
             if scrub.missing + scrub.damaged > 0 { throw .verdict(.refused) }
+        }
+    }
+
+    struct Sweep: AdminCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete the stray segments in this cluster's own lineage.",
+            discussion: "It is refused if the store shows that a data directory was cloned or rolled back.")
+
+        @OptionGroup var connection: ConnectionOptions
+
+        @Argument(help: "The name of the store in the configuration.")
+        var name: Name
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes = false
+
+        func carryOut(with client: AdminClient) async throws(AdminFailure) {
+            try Console.confirm(
+                "Delete the stray segments in \(name.text)? Any copy of this cluster's data directories will lose the bodies that it wrote.",
+                isGiven: yes)
+            try await command(
+                client, .POST, "/stores/\(name.text)/sweep", body: emptyBody,
+                seconds: seconds(otherwise: secondsDefault), sentence: "The store \(name.text) was swept.")
         }
     }
 

@@ -65,6 +65,11 @@ extension ControlRequests {
         return ScrubDocument(report, of: name)
     }
 
+    func sweep(store name: String) async throws(AdminError) {
+        _ = try configuredStore(name)
+        try await collecting { () async throws(EngineError) in try await coordinator.collector.sweep(name) }
+    }
+
     func claims() async throws(AdminError) -> ClaimsDocument {
         var all = ClaimsDocument()
         for store in engine.outside.settings.stores.map(\.name) {

@@ -44,20 +44,26 @@ extension OutsideClaim {
     /// Writes before it reads, as a round does, so that one of the two sees the other.
     /// - Parameter history: the lineages of the claimed state, oldest first.
     func take(history: [OutsideID]) -> OutsideSteps<Bool> {
-        .put(askedKey) {
-            LineageSurvey.of(lineage).then { survey in
-                guard isWhole(survey, heirs: history.drop { $0 != lineage }) else { return .done(false) }
-                return .put(acceptedKey) { .done(true) }
-            }
-        }
+        .put(askedKey) { accept(heirs: history.drop { $0 != lineage }) }
     }
 
-    private func isWhole(_ survey: LineageSurvey, heirs: ArraySlice<OutsideID>) -> Bool {
-        let vouchers = survey.claims.filter { $0.isAccepted && $0.index == index }
-        // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage.
-        if survey.adopters.allSatisfy({ heirs.contains($0) }) { return survey.horizon <= index || !vouchers.isEmpty }
-        // Any other adopter disregards the claims of its own descendants here, so those prove nothing.
-        return vouchers.contains { heirs.contains($0.holder) }
+    /// - Parameter registered: the voucher keys that this claimant has put.
+    private func accept(heirs: ArraySlice<OutsideID>, registered: [String] = []) -> OutsideSteps<Bool> {
+        LineageSurvey.of(lineage).then { survey in
+            // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage. Any other adopter
+            // disregards the claims of its own descendants here, so those prove nothing.
+            let isObeyed = survey.adopters.allSatisfy { heirs.contains($0) }
+            let vouchers = survey.claims.filter {
+                $0.isAccepted && $0.index == index && (isObeyed || heirs.contains($0.holder))
+            }
+            // A voucher must be seen after it was registered. The survey lists the claims last.
+            let isVouchedFor = !Set(survey.voucherKeys + registered).isDisjoint(with: vouchers.map(\.voucherKey))
+            if isVouchedFor || (isObeyed && survey.horizon <= index) { return .put(acceptedKey) { .done(true) } }
+            // A cluster's claim outlasts those of its backups, so one key serves them all.
+            let lasting = vouchers.first { Self.cluster(named: $0.name) != nil }
+            guard let key = (lasting ?? vouchers.first)?.voucherKey else { return .done(false) }
+            return .put(key) { accept(heirs: heirs, registered: registered + [key]) }
+        }
     }
 
     /// Drops the claim in every lineage of a store. - Returns: in how many it was.

@@ -38,7 +38,28 @@ extension CollectionRound {
         }
     }
 
-    /// Deletes the copies without a record. No entry can add a record for a lineage other than our own.
+    // MARK: Sweeping
+
+    /// Sweeps the cluster's own lineage. Only an operator may ask for it, because a clone can write there unnoticed.
+    package static func sweepOwn(_ lineage: OutsideID, in store: String) -> OutsideSteps<Void> {
+        CollectionRound(store: store, lineage: lineage, keepMilliseconds: 0, passed: 0, appliedByAll: 0, token: 0)
+            .sweep(lineage, after: nil, count: 0).then { _ in .done(()) }
+    }
+
+    private func requireOneHistory(beforeDeleting keys: [String]) -> OutsideSteps<Void> {
+        LineageSurvey.of(lineage).then { survey in
+            read { (state, record) throws(MetadataReadError) in
+                let births = keys.compactMap { OutsideCopy.parse($0, store: store)?.copy.birth }
+                guard let reason = reasonToStop(survey, record, applied: try state.appliedIndex(), births: births) else {
+                    return .done(())
+                }
+                // The log will grow past those births, so the conflict has to be recorded now.
+                return stop(because: reason, survey).then { .refused(EngineError(.preconditionFailed, $0.problem ?? reason)) }
+            }
+        }
+    }
+
+    /// Deletes the copies without a record. A record precedes its keys, so the read after the listing finds it.
     /// - Returns: `count` plus the number of copies.
     private func sweep(_ other: OutsideID, after key: String?, count: UInt64) -> OutsideSteps<UInt64> {
         .list(prefix: OutsideCopy.prefix(of: other), after: key) { keys, isLast in
@@ -52,8 +73,12 @@ extension CollectionRound {
                     unknown.append(key)
                     if segment == 0 { total += 1 }
                 }
-                return StoreSteps.delete(unknown).then { [total] _ in
+                let check: OutsideSteps<Void> =
+                    other == lineage && !unknown.isEmpty ? requireOneHistory(beforeDeleting: unknown) : .done(())
+                let deleted: OutsideSteps<Void> = check.then { [unknown] _ in StoreSteps.delete(unknown) }
+                return deleted.then { [total] _ in
                     guard isLast else { return sweep(other, after: keys.last, count: total) }
+                    if other == lineage { return .done(total) }
                     return write(.swept, other).then { _ in .done(total) }
                 }
             }
@@ -85,7 +110,7 @@ extension CollectionRound {
         LineageSurvey.hasBodies(in: other.id).then { hasBodies in
             if hasBodies { return .done(()) }
             return LineageSurvey.of(other.id).then { survey in
-                StoreSteps.delete(survey.rounds.map { $0.key(in: other.id) }).then { _ in leave(other) }
+                StoreSteps.delete(survey.rounds.map { $0.key(in: other.id) } + survey.voucherKeys).then { _ in leave(other) }
             }
         }
     }

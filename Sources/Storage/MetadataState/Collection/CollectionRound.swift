@@ -99,14 +99,14 @@ package struct CollectionRound: Sendable {
 
     // MARK: A second history
 
-    private func reasonToStop(_ survey: LineageSurvey, _ record: CollectionRecord, applied: UInt64) -> String? {
+    func reasonToStop(_ survey: LineageSurvey, _ record: CollectionRecord, applied: UInt64, births: [UInt64] = []) -> String? {
         if let adopter = survey.adopters.first { return "the cluster of lineage \(adopter) has adopted this cluster's lineage" }
         let isAccountedFor = survey.rounds.allSatisfy(record.accounts) && survey.claims.allSatisfy { $0.index <= applied }
-        if isAccountedFor, !survey.hasConflict { return nil }
+        if isAccountedFor, births.allSatisfy({ $0 <= applied }), !survey.hasConflict { return nil }
         return "this cluster's data directories have been cloned or rolled back"
     }
 
-    private func stop(because reason: String, _ survey: LineageSurvey) -> OutsideSteps<Report> {
+    func stop(because reason: String, _ survey: LineageSurvey) -> OutsideSteps<Report> {
         // The other side may see nothing wrong, so the key stops it too.
         StoreSteps.put(HorizonKey.conflict(in: lineage), unless: survey.hasConflict).then { _ in
             var report = Report()

@@ -7,6 +7,7 @@ package struct LineageSurvey: Sendable {
     /// Oldest first.
     private(set) var rounds: [HorizonKey] = []
     private(set) var hasConflict = false
+    private(set) var voucherKeys: [String] = []
 
     var horizon: UInt64 { rounds.map(\.index).max() ?? 0 }
     package var hasOwner: Bool { claims.contains { $0.index == 0 } }
@@ -18,13 +19,21 @@ package struct LineageSurvey: Sendable {
     }
 
     /// The claims, for deciding what to delete. A listing is not atomic, and can miss both a new claim and the one that vouched
-    /// for it and was then dropped. The second listing finds the new one.
-    static func claimsBeforeDeleting(in lineage: OutsideID) -> OutsideSteps<[OutsideClaim]> {
-        let listing = StoreSteps.keys(under: OutsideClaim.prefix(of: lineage))
-        let both: OutsideSteps<LineageSurvey> = listing.then { first in
-            listing.then { second in parse([], Set(first + second), in: lineage) }
+    /// for it and was then dropped. Each voucher can spoil only one listing, so this takes more than any index has vouchers.
+    static func claimsBeforeDeleting(in lineage: OutsideID, found: Set<String> = [], listingCount: Int = 1)
+        -> OutsideSteps<[OutsideClaim]>
+    {
+        let prefix = HorizonKey.voucherPrefix(of: lineage)
+        return StoreSteps.keys(under: OutsideClaim.prefix(of: lineage)).then { claims in
+            StoreSteps.keys(under: prefix).then { vouchers in
+                let all = found.union(claims)
+                let byIndex = Dictionary(grouping: vouchers) { $0.dropFirst(prefix.count).prefix(16) }
+                guard byIndex.values.allSatisfy({ $0.count < listingCount }) else {
+                    return claimsBeforeDeleting(in: lineage, found: all, listingCount: listingCount + 1)
+                }
+                return parse([], all, in: lineage).then { .done($0.claims) }
+            }
         }
-        return both.then { .done($0.claims) }
     }
 
     /// Every lineage in the store, also those of other clusters.
@@ -63,6 +72,8 @@ package struct LineageSurvey: Sendable {
                 survey.rounds.append(round)
             } else if key == HorizonKey.conflict(in: lineage) {
                 survey.hasConflict = true
+            } else if key.starts(with: HorizonKey.voucherPrefix(of: lineage)) {
+                survey.voucherKeys.append(key)
             } else if let adopter = OutsideID(key.suffix(32)), key == HorizonKey.end(of: lineage, by: adopter) {
                 survey.adopters.append(adopter)
             } else {

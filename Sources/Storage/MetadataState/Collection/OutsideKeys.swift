@@ -21,9 +21,11 @@ package struct OutsideClaim: Hashable, Sendable {
 
     static func prefix(of lineage: OutsideID) -> String { "\(lineage)/claims/" }
 
-    private var stem: String { "\(Self.prefix(of: lineage))\(index.hexadecimal)-\(holder)-\(name)" }
-    var askedKey: String { stem + ".asked" }
-    var acceptedKey: String { stem + ".accepted" }
+    private var stem: String { "\(index.hexadecimal)-\(holder)-\(name)" }
+    var askedKey: String { Self.prefix(of: lineage) + stem + ".asked" }
+    var acceptedKey: String { Self.prefix(of: lineage) + stem + ".accepted" }
+    /// Registers the claim as a voucher. It stays when the claim is dropped.
+    var voucherKey: String { HorizonKey.voucherPrefix(of: lineage) + stem }
     var keys: [String] { [acceptedKey, askedKey] }
 }
 
@@ -52,6 +54,7 @@ struct HorizonKey: Hashable, Sendable {
 
     static func prefix(of lineage: OutsideID) -> String { "\(lineage)/horizon/" }
     static func conflict(in lineage: OutsideID) -> String { prefix(of: lineage) + "conflict" }
+    static func voucherPrefix(of lineage: OutsideID) -> String { prefix(of: lineage) + "voucher-" }
     static func end(of lineage: OutsideID, by adopter: OutsideID) -> String { "\(prefix(of: lineage))ended-\(adopter)" }
 
     func key(in lineage: OutsideID) -> String {
