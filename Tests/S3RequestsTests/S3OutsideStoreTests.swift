@@ -156,6 +156,15 @@ struct S3OutsideStoreTests {
         }
     }
 
+    @Test("A transient error that comes with the status 200 is retried", arguments: ["SlowDown", "InternalError"])
+    func lateError(code: String) async throws {
+        let result = Answer(body: "<DeleteResult><Deleted><Key>our/k</Key></Deleted></DeleteResult>")
+        try await AnsweringServer.run(answers: [.error(200, code), result]) { store, _ in
+            let gone = try await store.delete(["k"])
+            #expect(gone == ["k"])
+        }
+    }
+
     @Test("Cancelling ends the wait for a silent server", .timeLimit(.minutes(1)))
     func cancelling() async throws {
         try await AnsweringServer.run({ _, _ in nil }) { store, server in
@@ -187,6 +196,15 @@ struct S3OutsideStoreTests {
                 let outcomes = try await store.checkBucket().map(\.outcome)
                 #expect(outcomes == [.warning, .warning, outcome], "\(rule)")
             }
+        }
+    }
+
+    @Test("The warning about lifecycle rules that cannot be read says what is at stake")
+    func unreadableRules() async throws {
+        let script: AnsweringServer.Script = { _, _ in .error(403, "AccessDenied") }
+        try await AnsweringServer.run(script) { store, _ in
+            let finding = try await store.checkBucket().last
+            #expect(finding?.detail.contains("would destroy bodies for good") == true)
         }
     }
 }

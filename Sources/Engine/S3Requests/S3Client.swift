@@ -138,10 +138,13 @@ package struct S3Client: Sendable {
     /// - Parameter root: what another server says with the status 200 must not pass for an empty list.
     package func document(_ root: String, _ request: Request) async throws -> XMLElement {
         try await repeating(request) {
-            let bytes = try await collect(try await openOnce(request, content: nil).body)
+            let (headers, body) = try await openOnce(request, content: nil)
+            let bytes = try await collect(body)
             // Off the event loop of a server's request.
             let document = await Task.detached(operation: { try? XMLReader.read(bytes) }).value
             if let document, document.name == root { return document }
+            // AWS sends the status of a slow request, such as a bulk deletion, before it knows the outcome.
+            if document?.name == "Error" { throw S3Failure(server: "\(web.url)", status: 200, headers: headers, body: bytes) }
             // An answer without a length may have been cut off.
             let isCut = document == nil && Array(bytes.prefix(256)).text.contains("<\(root)")
             throw S3Failure("the response is not a valid \(root)", kind: isCut ? .unreachable : .unusable)

@@ -17,7 +17,9 @@ package struct S3Failure: Error, CustomStringConvertible {
         "SlowDown", "Throttling", "ThrottlingException", "ThrottledException", "RequestThrottled", "RequestThrottledException",
         "TooManyRequests", "TooManyRequestsException", "RequestLimitExceeded", "BandwidthLimitExceeded",
     ]
-    private static let transientCodes: Set = ["RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete"]
+    private static let transientCodes: Set = [
+        "RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete", "InternalError", "ServiceUnavailable",
+    ]
 
     package let kind: Kind
     package let description: String
