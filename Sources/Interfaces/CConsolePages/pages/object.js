@@ -106,11 +106,14 @@ function versions(bucket, key) {
     }
     newest ??= what;
     async function restore() {
-      if ((await describe(what)).isExternal) return show("This version cannot be restored here", h("p", externalNotice));
+      const old = await describe(what);
+      if (old.isExternal) return show("This version cannot be restored here", h("p", externalNotice));
+      // A copy does not inherit the class, and without it would leave its outside store.
+      const headers = {"x-amz-copy-source": target(what), "x-amz-storage-class": old.facts["Storage class"]};
       const isDangerous = await versioningOf(bucket) !== "Enabled";
       const rest = isDangerous ? "This overwrites the version that was written while versioning was suspended." : "All other versions are kept.";
       ask("Restore this version", h("p", `A copy of this version becomes the current version. ${rest}`), "Restore",
-        () => s3("PUT", {bucket, key}, {headers: {"x-amz-copy-source": target(what)}}), {isDangerous, then: current});
+        () => s3("PUT", {bucket, key}, {headers}), {isDangerous, then: current});
     }
     return [link(when, "object", {bucket, key, version: entry.versionId}), entry.versionId, bytes(entry.size), row(
       what !== newest && button("Compare", () => show("Changes since that version", later(() => compare(what, newest)))),
