@@ -39,7 +39,7 @@ final class CopyReader: Sendable {
         let plan: ReadPlan?
     }
 
-    /// A longer read begins with a short GET, because Ceph loads up to 4 MiB of a range before it sends the first byte.
+    /// A longer read begins with a short GET, because Ceph loads a range in pieces of 4 MiB (`rgw_get_obj_max_req_size`).
     private static let longReadByteCount = 4 * Int(OutsideSegments.contentByteCount)
 
     private let bodies: OutsideBodyStore
