@@ -129,7 +129,9 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             return .respond(HTTPResponse(json: try await controls.stores()))
         case (.GET, "api/overview"):
             let viewer = try await authorize(.viewCluster, request)
-            let summary = await settings.controls?.summary()
+            var summary = await settings.controls?.summary()
+            // They may belong to other accounts, and the page does not show them.
+            summary?.outside?.moves.buckets = []
             let overview = Overview(
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
                 reservedBytes: settings.reservedByteCount, masterKeyMissing: authority.iam.isMasterKeyMissing,
