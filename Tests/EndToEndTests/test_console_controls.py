@@ -140,14 +140,15 @@ def test_a_bucket_moves_to_an_outside_store_whose_loss_is_shown(console, node, s
     console.sees("The outside store far has lost data")
 
 
-def test_a_restored_version_keeps_its_storage_class(console, node, s3, bucket):
+def test_a_restored_version_keeps_its_storage_class_and_encryption(console, node, s3, bucket):
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-    s3.put_object(Bucket=bucket, Key="k", Body=b"old", StorageClass="GLACIER")
+    s3.put_object(Bucket=bucket, Key="k", Body=b"old", StorageClass="GLACIER", ServerSideEncryption="AES256")
     s3.put_object(Bucket=bucket, Key="k", Body=b"new")
     console.sign_in(node, page=f"object?bucket={bucket}&key=k")
     console.press("Restore")
     console.answer("Restore")
-    assert s3.head_object(Bucket=bucket, Key="k").get("StorageClass") == "GLACIER"
+    restored = s3.head_object(Bucket=bucket, Key="k")
+    assert (restored.get("StorageClass"), restored.get("ServerSideEncryption")) == ("GLACIER", "AES256")
 
 
 def test_lifecycle_is_paused_and_resumed(console, node, s3, bucket):
