@@ -46,10 +46,10 @@ struct BodyRecord {
     ///
     /// - Parameter configuration: that in which it is applied.
     mutating func committed(
-        _ effects: ApplyEffects, at index: LogIndex, in configuration: Configuration
+        _ effects: ApplyEffects, at index: LogIndex, in configuration: Configuration, outside: OutsideOracle? = nil
     ) throws(InvariantViolation) {
         // A body that begins to move back still has its copy, and counts once it has `returned`.
-        for body in effects.referencedBodies where !effects.needsSync {
+        for body in effects.referencedBodies where outside?.hasCopy(body.id) != true {
             if !released.isEmpty { tally.count(.abandonedBodiesStayUnreferenced) }
             try ensure(
                 .abandonedBodiesStayUnreferenced, !released.contains(body.id),

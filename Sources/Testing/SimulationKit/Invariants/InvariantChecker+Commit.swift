@@ -32,7 +32,7 @@ extension InvariantChecker {
                 try controls?.restored(entry, reference)
                 try coordination?.restored(reference)
             }
-            if !effects.isEmpty { try bodies.committed(effects, at: entry.index, in: configuration) }
+            if !effects.isEmpty { try bodies.committed(effects, at: entry.index, in: configuration, outside: outside) }
             for (body, keepers) in try outside?.applied(entry.index, reference) ?? [] {
                 try bodies.returned(body, to: keepers, in: configuration)
             }

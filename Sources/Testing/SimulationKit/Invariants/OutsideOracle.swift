@@ -81,6 +81,8 @@ final class OutsideOracle {
 
     // MARK: The log
 
+    func hasCopy(_ id: BodyID) -> Bool { references[id]?.copy != nil }
+
     /// - Returns: the bodies whose move back the entry has finished, with the nodes that promised to keep them.
     func applied(_ index: LogIndex, _ replica: ReferenceReplica) throws(InvariantViolation) -> [(StoredBody, [Int])] {
         do { return try compare(index, MetadataReader(replica.snapshot, tier: .all)) } catch {

@@ -6,6 +6,8 @@ package enum OutsideEvent: String, Sendable, CaseIterable {
     case movedOn = "moves between stores"
     case movedBack = "moves back"
     case deleted = "segments deleted"
+    case aborted = "copies deleted by their writers"
+    case withoutPuts = "rounds that deleted without a put"
     case adopted = "adopted segments deleted"
     case held = "rounds that kept claimed copies"
     case claimed = "claims accepted"

@@ -17,7 +17,13 @@ extension Simulation {
             appliedByAll: applied.rawValue, token: outside.random.next())
         try drive(ReservationExpiry.steps(before: passed - 400), in: store, on: node)
         try drive(round.steps, in: store, on: node) { report in
-            guard let report else { return }
+            guard let report else {
+                // The server does this only if the store is full, but it must be safe after any failure.
+                return try self.drive(round.stepsWithoutPuts, in: store, on: node) { count in
+                    if let count, count > 0 { oracle.count(.withoutPuts) }
+                }
+            }
+            try ensure(.onlyNamedKeysStay, !report.isStopped, "a round in \(store) sees a second history, but there is none")
             if report.heldCount > 0 { oracle.count(.held) }
             oracle.reports[store] = report.problem ?? report.waiting
         }

@@ -13,6 +13,8 @@ struct SimulatedOutside {
     /// One request in so many meets each kind of fault.
     let faultInterval: Int
     let keepMilliseconds: UInt64
+    /// It is over its quota, and refuses every put.
+    var fullStore: String?
     /// States that were claimed once, and may be claimed again.
     var saved: [SimulatedReader] = []
     /// The names of the claims that operators have tried to take, each with its restore if it has one.
@@ -37,12 +39,15 @@ extension Simulation {
             let id = OutsideID(high: outside.random.next(), low: 0)
             return log(.register(store: store, id: id, lineage: id), on: node)
         }
+        if outside.random.chance(1, in: 8) { outside.fullStore = outside.random.chance(1, in: 4) ? store : nil }
         switch outside.random.next(below: 16) {
         case 0..<4: writeOutside(to: store, on: node)
         case 4..<6:
             let place: BodyPlace = settings.hasBodies && outside.random.chance(1, in: 2) ? .local : .store(store)
             let bucket = outside.random.pick(Workload.buckets)
-            log(.place(bucket: bucket, place, move: true), on: node)
+            let places: [BodyPlace] = [.local] + SimulatedOutside.stores.map { .store($0) }
+            let source: BodyPlace? = outside.random.chance(1, in: 4) ? outside.random.pick(places) : nil
+            log(.place(bucket: bucket, place, move: true, from: source), on: node)
         case 6..<12: try moveBodies(countMax: 3, on: node)
         case 12: try claimOrDrop(on: node)
         default: try collect(in: store, on: node)
@@ -71,16 +76,36 @@ extension Simulation {
         of body: StoredBody, in store: String, forMove: Bool, on node: SimulatedNode, then: @escaping (OutsideCopy) -> Void
     ) {
         guard let lineage = node.process?.machine.outside?.lineage else { return }
-        let (nonce, oracle) = (outside.random.next(), outside.oracle)
+        let nonce = outside.random.next()
         func put(_ segment: UInt64, of copy: OutsideCopy) {
-            guard segment < OutsideSegments(length: body.length).count else { return soon(on: node) { then(copy) } }
+            guard segment < OutsideSegments(length: body.length).count else {
+                // A writer may give up while its change is on its way, or long after it has taken effect.
+                if !isHealing, outside.random.chance(1, in: 4) {
+                    after(outside.random.pick([0...20, 0...1000]), on: node) { self.abort(copy, putCount: segment, on: node) }
+                }
+                return soon(on: node) { then(copy) }
+            }
             if segment == 2 { log(.renew(copy), on: node) }
-            askStore(
-                from: node, { try oracle.put(copy.key(segment: segment), in: store) },
-                then: { $0 == nil ? self.log(.release([copy]), on: node) : put(segment + 1, of: copy) })
+            putKey(copy.key(segment: segment), in: store, from: node) { isPut in
+                if isPut { put(segment + 1, of: copy) } else { self.abort(copy, putCount: segment + 1, on: node) }
+            }
         }
         log(.reserve(body.id, store: store, lineage: lineage, nonce: nonce, forMove: forMove), on: node) { birth in
             if let birth { put(0, of: OutsideCopy(store: store, lineage: lineage, nonce: nonce, body: body.id, birth: birth)) }
+        }
+    }
+
+    /// Follows `OutsideWriter.abort`.
+    private func abort(_ copy: OutsideCopy, putCount: UInt64, on node: SimulatedNode) {
+        let keys = (0..<putCount).map { copy.key(segment: $0) }
+        let deletion = OutsideSteps<Bool>.read { state throws(MetadataReadError) in
+            let record = try state.copies(of: copy.body).first { $0.copy == copy }
+            guard try state.outsideState()?.lineage == copy.lineage, let record, record.phase == .released, !record.isWhole
+            else { return .done(false) }
+            return .delete(keys) { _ in .done(true) }
+        }
+        log(.release([copy]), on: node) { [self] _ in
+            try drive(deletion, in: copy.store, on: node) { if $0 == true { self.outside.oracle.count(.aborted) } }
         }
     }
 

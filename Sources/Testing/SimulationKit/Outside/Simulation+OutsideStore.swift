@@ -34,19 +34,32 @@ extension Simulation {
     ) {
         let sender = node.reference
         func answer(_ answer: Answer?) { schedule(.task(sender, { try then(answer) }), after: 100) }
+        func perform(answerAfter delay: UInt64) {
+            do {
+                let answer = try effect()
+                schedule(.task(sender, { try then(answer) }), after: delay)
+            } catch {
+                // A violation must end the run even if the sender dies first.
+                after(0...0) { throw error }
+            }
+        }
         switch isHealing ? Int.max : outside.random.next(below: outside.faultInterval) {
         case 0: answer(nil)
         case 1:
             answer(nil)
             after(outside.random.pick([0...0, 0...1000])) { _ = try effect() }
         case 2: after(0...500) { answer(try effect()) }
-        case 3:
-            let early = Result { try effect() }
-            after(0...500) { answer(try early.get()) }
-        default:
-            let prompt = Result { try effect() }
-            schedule(.task(sender, { try then(prompt.get()) }), after: UInt64(outside.random.next(in: 100...1500)))
+        case 3: perform(answerAfter: UInt64(outside.random.next(in: 100...500_000)))
+        default: perform(answerAfter: UInt64(outside.random.next(in: 100...1500)))
         }
+    }
+
+    /// - Parameter then: gets whether the store has acknowledged the key.
+    func putKey(_ key: String, in store: String, from node: SimulatedNode, then: @escaping (Bool) throws -> Void) {
+        let (isFull, oracle) = (!isHealing && outside.fullStore == store, outside.oracle)
+        askStore(
+            from: node, { () throws -> Void in if !isFull { try oracle.put(key, in: store) } },
+            then: { try then($0 != nil && !isFull) })
     }
 
     /// - Parameter then: gets nil if the change was refused, or its outcome is unknown.
@@ -75,8 +88,7 @@ extension Simulation {
         case .write(.expire(let copies, let time), let rest):
             log(.expire(Array(copies.prefix(16)), before: time), on: node) { try next($0.map(rest)) }
         case .write(let change, let rest): log(change, on: node) { try next($0.map(rest)) }
-        case .put(let key, let rest):
-            askStore(from: node, { try oracle.put(key, in: store) }, then: { try next($0.map { _ in rest() }) })
+        case .put(let key, let rest): putKey(key, in: store, from: node) { try next($0 ? rest() : nil) }
         case .list(let prefix, let key, let rest):
             let count = isHealing ? 1000 : outside.random.pick([2, 1000, 1000])
             askStore(
