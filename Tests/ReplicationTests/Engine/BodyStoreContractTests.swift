@@ -69,6 +69,38 @@ struct BodyStoreContractTests {
         }
     }
 
+    @Test("A deletion that a slow reader has delayed spares a body that is moving back", arguments: Kind.allCases)
+    func lateDeletion(_ kind: Kind) async throws {
+        try await withEngine(kind) { engine in
+            let (store, id, owner) = (engine.bodies, OutsideID(high: 1, low: 2), Owner(canonicalID: "o", displayName: "O"))
+            let (body, last) = (try await write(content, to: store), try await write(content, to: store))
+            func queueMove(to place: BodyPlace) async throws {
+                _ = try await engine.write(OutsideChange.place(bucket: "bucket", place, move: true))
+                while try await engine.write(OutsideChange.advanceJob(bucket: "bucket")) == 1 {}
+            }
+            _ = try await engine.write(CreateBucket(name: "bucket", owner: owner, location: ""))
+            _ = try await engine.write(
+                PutObject(
+                    bucket: BucketReference(name: "bucket", requiredOwner: nil), key: try ObjectKey(Array("k".utf8)),
+                    body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: owner))
+            _ = try await engine.write(OutsideChange.register(store: "far", id: id, lineage: id))
+
+            let lookup = store.lifetimes.beginLookup()
+            try await queueMove(to: .store("far"))
+            let birth = try await engine.write(
+                OutsideChange.reserve(body.id, store: "far", lineage: id, nonce: 1, forMove: true))
+            let copy = OutsideCopy(store: "far", lineage: id, nonce: 1, body: body.id, birth: birth)
+            #expect(try await engine.write(OutsideChange.finishMove(copy)) == 1)
+            try await queueMove(to: .local)
+            // This one is deleted after the other, and so tells when that has had its turn.
+            store.lifetimes.release([last.id])
+            store.lifetimes.endLookup(lookup, pinning: [])
+            while try await !isLost(last, in: store) { try await Task.sleep(for: .milliseconds(2)) }
+            let begun = try await engine.write(OutsideChange.beginReturn(body.id))
+            #expect(await store.findKeepers(of: [body.id], asOf: begun) == [kind.holders])
+        }
+    }
+
     private func write(_ bytes: ByteBuffer, to store: any BodyStore) async throws -> StoredBody {
         let writer = try await store.makeWriter()
         try await writer.write(bytes)
@@ -84,6 +116,10 @@ struct BodyStoreContractTests {
     }
 
     private func withStore(_ kind: Kind, _ test: (any BodyStore) async throws -> Void) async throws {
+        try await withEngine(kind) { try await test($0.bodies) }
+    }
+
+    private func withEngine(_ kind: Kind, _ test: (any CoordinatedEngine) async throws -> Void) async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "bodies-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -94,7 +130,7 @@ struct BodyStoreContractTests {
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
             configuration.reservedByteCount = 0
             let engine = try LocalEngine(configuration)
-            do { try await test(engine.bodies) } catch { Issue.record(error) }
+            do { try await test(engine) } catch { Issue.record(error) }
             await engine.close()
         case .replicatedFiles:
             let engine = try ReplicatedEngine.alone(in: directory)
@@ -102,7 +138,7 @@ struct BodyStoreContractTests {
                 _ = try await engine.start()
                 // Linearizable reads are refused until the node has founded its cluster.
                 while (try? await engine.index(of: .linearizable)) == nil { try await Task.sleep(for: .milliseconds(10)) }
-                try await test(engine.bodies)
+                try await test(engine)
             } catch { Issue.record(error) }
             await engine.close()
         }
