@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from arguments import amount, positive, scratch_directory, some_of
-from figures import MIB, ROOT, SERVER, Figures, say
+from figures import MIB, ROOT, SERVER, Figures, load, say
 from object_load import object_load
 from support.ceph import Ceph
 from support.cluster import Cluster
@@ -32,6 +32,8 @@ from support.light import LightClient
 GIB = 1 << 30
 LARGE_CLIENTS = (1, 4)
 SMALL_CLIENTS, SMALL_BYTES = 32, 4096
+# s3-load signs its requests in advance, so a faster turn ends early.
+PUT_RATE_MAX = 30_000
 FIRST_BYTES_PER_TURN = 9
 
 
@@ -46,6 +48,11 @@ class Side(NamedTuple):
     def rate(self, kind: str, **flags: object) -> float:
         found = object_load(kind, self.ports, bucket=self.bucket, access_key=self.access_key, secret_key=self.secret_key, **flags)
         return found["requests_per_second"]
+
+    def small_rate(self, kind: str, **flags: object) -> float:
+        """Uses s3-load, which takes less processor time from the servers."""
+        flags |= {"bucket": self.bucket, "access_key": self.access_key, "secret_key": self.secret_key}
+        return float(load(kind, *self.ports, connections=SMALL_CLIENTS, **flags)["requests_per_second"])
 
     def client(self, number: int) -> LightClient:
         return LightClient(self.ports[number % len(self.ports)], access_key=self.access_key, secret_key=self.secret_key, timeout=120)
@@ -146,20 +153,26 @@ class Bench:
         self.figures.add("first byte, later than from Ceph", statistics.median(ours - direct for ours, direct in rounds), "ms", 5)
 
     def small(self) -> None:
-        def turn(kind: str, first: int, keys: int, side: Side, _: int) -> float:
-            flags = {"clients": 4 if kind == "list" else SMALL_CLIENTS, "seconds": self.options.seconds, "size": SMALL_BYTES}
-            return side.rate(kind, first=first, keys=keys, ordered=True, random=True, **flags)
+        seconds: float = self.options.seconds
+
+        def put(side: Side, number: int) -> float:
+            return side.small_rate("put", prefix=f"new-{number}-", keys=round(seconds * PUT_RATE_MAX), size=SMALL_BYTES, seconds=seconds)
+
+        def read(kind: str, prefix: str, keys: int, side: Side, _: int) -> float:
+            return side.small_rate(kind, prefix=prefix, keys=keys, seconds=seconds)
+
+        def list_first_page(side: Side, _: int) -> float:
+            # Ceph sends listings in chunks, which s3-load cannot read. All objects sort after object-load's "key-…".
+            return side.rate("list", clients=4, seconds=seconds, random=True)
 
         with self.sides("small") as sides:
-            # The large objects sort first, so that a full page follows each of them.
             for side in sides:
-                side.rate("put", clients=4, keys=100, size=256 << 10, ordered=True)
-                side.rate("put", clients=SMALL_CLIENTS, first=100, keys=1000, size=SMALL_BYTES, ordered=True)
-            for title, kind, first, keys in (
-                ("HEAD of a large object", "head", 0, 100), ("LIST of 1,000 keys", "list", 0, 100),
-                ("GET 4 KiB", "get", 100, 1000), ("PUT 4 KiB", "put", 1100, 1 << 40),
-            ):
-                self.compare(title, "requests/s", sides, functools.partial(turn, kind, first, keys), 10)
+                side.small_rate("put", prefix="large-", keys=100, size=256 << 10, seconds=600)
+                side.small_rate("put", prefix="small-", keys=1000, size=SMALL_BYTES, seconds=600)
+            self.compare("HEAD of a large object", "requests/s", sides, functools.partial(read, "head", "large-", 100), 10)
+            self.compare("LIST of 1,000 keys", "requests/s", sides, list_first_page, 10)
+            self.compare("GET 4 KiB", "requests/s", sides, functools.partial(read, "get", "small-", 1000), 10)
+            self.compare("PUT 4 KiB", "requests/s", sides, put, 10)
 
     def capacity(self) -> None:
         size: int = self.options.size
