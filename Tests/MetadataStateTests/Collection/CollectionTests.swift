@@ -24,6 +24,27 @@ struct CollectionTests {
         #expect(cluster.records.map(\.copy) == [copies[0]])
     }
 
+    @Test func aFullStoreLosesNothingBeyondTheHorizonThatItShows() throws {
+        let (shown, beyond) = (cluster.put(), cluster.put())
+        _ = try cluster.backup("b")
+        cluster.release(shown)
+        try cluster.collect()
+        try cluster.drop("b")
+        cluster.release(beyond)
+        // The round logs its horizon, and the store refuses the key.
+        var refused = cluster.round()
+        while true {
+            if case .put = refused { break }
+            let isDone = try cluster.advance(&refused, by: 1) != nil
+            try #require(!isDone)
+        }
+        let round = CollectionRound(
+            store: "far", lineage: cluster.state.lineage, keepMilliseconds: CollectingCluster.keep, passed: cluster.bucket.now,
+            appliedByAll: .max, token: 1)
+        #expect(try cluster.run(round.stepsWithoutPuts) == 1)
+        #expect(cluster.segmentCounts(shown, beyond) == [0, 2])
+    }
+
     @Test func aLapsedReservationIsDeletedDespiteClaims() throws {
         let lapsed = cluster.put(isWhole: false)
         cluster.bucket.now += 1
