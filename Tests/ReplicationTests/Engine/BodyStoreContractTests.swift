@@ -72,6 +72,8 @@ struct BodyStoreContractTests {
     @Test("A deletion that a slow reader has delayed spares a body that is moving back", arguments: Kind.allCases)
     func lateDeletion(_ kind: Kind) async throws {
         try await withEngine(kind) { engine in
+            // A new cluster raises its version only after it has begun to serve.
+            while try await !engine.hasOutsideStores() { try await Task.sleep(for: .milliseconds(10)) }
             let (store, id, owner) = (engine.bodies, OutsideID(high: 1, low: 2), Owner(canonicalID: "o", displayName: "O"))
             let (body, last) = (try await write(content, to: store), try await write(content, to: store))
             func queueMove(to place: BodyPlace) async throws {
