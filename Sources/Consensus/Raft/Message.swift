@@ -33,13 +33,15 @@ package struct Message: Hashable, Sendable {
         case readIndexResponse(position: UInt64, index: LogIndex)
         /// You are no member any more since the configuration change at that index.
         case removed(since: LogIndex)
+        /// For a candidate: the entries of that term are committed up to that index.
+        case committed(index: LogIndex, term: Term)
 
         /// It promises what is in memory, so that it must wait until that is durable.
         package var isPromise: Bool {
             switch self {
             case .appendResponse, .voteResponse: true
             case .append, .heartbeat, .heartbeatResponse, .vote, .snapshot, .timeoutNow, .readIndex, .readIndexResponse,
-                .removed:
+                .removed, .committed:
                 false
             }
         }

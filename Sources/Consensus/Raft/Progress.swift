@@ -143,10 +143,15 @@ package struct Inflights: Hashable, Sendable {
     private var start = 0
     private var byteCount = 0
 
+    /// Messages that do not count against the window, because they are probably still travelling to a distant peer.
+    var travellingCount = 0
+    /// Enough for a round trip of 32 ticks.
+    package static let travellingCountMax = 64
+
     package var count: Int { messages.count - start }
 
     package func isFull(_ settings: RaftSettings) -> Bool {
-        count >= settings.inflightCountMax || byteCount >= settings.inflightByteCountMax
+        count - travellingCount >= settings.inflightCountMax || byteCount >= settings.inflightByteCountMax
     }
 
     mutating func add(_ last: LogIndex, byteCount: Int) {

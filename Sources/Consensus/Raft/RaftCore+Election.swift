@@ -33,7 +33,8 @@ extension RaftCore {
     package mutating func connectionLost(to node: NodeID) {
         guard role == .follower, leader == node else { return }
         forgetLeader()
-        fastCampaignCountdown = random.next(in: settings.fastCampaignTicks)
+        fastCampaignCountdown = random.next(in: settings.fastCampaignTicks) + campaignSpreadTicks()
+        undecidedCampaignCount = 0
         if fastCampaignCountdown == 0 { fastCampaign() }
     }
 
@@ -43,8 +44,9 @@ extension RaftCore {
             fastCampaignCountdown = nil
             return
         }
+        if role == .candidate { undecidedCampaignCount += 1 }
         campaign()
-        if role != .leader { fastCampaignCountdown = random.next(in: settings.fastRetryTicks) }
+        if role != .leader { fastCampaignCountdown = campaignRetryTicks() }
     }
 
     /// Forgets the leader until it is heard from again; the node may vote then.
@@ -52,6 +54,11 @@ extension RaftCore {
         guard case .follower(_?) = roleState else { return }
         roleState = .follower(leader: nil)
         failReads()
+    }
+
+    /// A voter gives up on a silent leader by campaigning. A learner would otherwise believe in it for ever.
+    package mutating func forgetSilentLeader() {
+        if electionElapsed >= 2 * settings.electionTicks, !configuration.hasVoter(id) { forgetLeader() }
     }
 
     // MARK: Roles
@@ -89,7 +96,10 @@ extension RaftCore {
     mutating func campaign(_ kind: CampaignKind) {
         guard role != .leader, isPromotable else { return }
         // A committed change that is not applied might make this node count with the wrong voters.
-        if let change = log.firstChange(after: log.applied), change <= log.commit { return }
+        if let change = log.firstChange(after: log.applied), change <= log.commit {
+            if kind == .transfer { deferredTransferTerm = term }
+            return
+        }
         let campaignTerm = term.next
         let isPreVote = kind == .preVote
         if isPreVote {
@@ -117,6 +127,8 @@ extension RaftCore {
         let isFree =
             vote == message.from || (vote == nil && leader == nil) || (request.isPreVote && message.term > term)
         let isUpToDate = log.isUpToDate(lastIndex: request.lastIndex, lastTerm: request.lastTerm)
+        // A report ends the campaign, which is a waste if this vote could decide it.
+        if reportsCommits, request.isPreVote || !isUpToDate { reportCommits(to: message.from, request) }
         guard isFree, isUpToDate, !isPreferred(to: request) else {
             send(.voteResponse(VoteResponse(isPreVote: request.isPreVote, isGranted: false)), to: message.from)
             return

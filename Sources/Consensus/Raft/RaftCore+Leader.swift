@@ -187,6 +187,7 @@ extension RaftCore {
 
     mutating func tickLeader() {
         leadership.heartbeatElapsed += 1
+        adjustWindows()
         if electionElapsed >= settings.electionTicks {
             electionElapsed = 0
             if settings.checksQuorum, !isQuorumActive {

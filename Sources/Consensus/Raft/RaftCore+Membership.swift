@@ -78,6 +78,9 @@ extension RaftCore {
 
     // MARK: In force
 
+    /// Readers come and go without end. A node that is forgotten here is still turned away when it connects.
+    private static var removedCountMax: Int { 1024 }
+
     mutating func apply(_ entry: Entry) {
         guard let next = configuration.changed(by: entry) else { return }
         let gone = configuration.members.filter { !next.members.hasSorted($0) }
@@ -87,6 +90,7 @@ extension RaftCore {
             removedMembers.append((node, entry.index))
             if role == .leader { send(.removed(since: entry.index), to: node) }
         }
+        removedMembers.removeFirst(max(0, removedMembers.count - Self.removedCountMax))
     }
 
     mutating func adopt(_ next: Configuration) {

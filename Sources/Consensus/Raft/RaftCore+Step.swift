@@ -16,6 +16,11 @@ extension RaftCore {
             learnRemoval(since: since)
             return
         }
+        if case .committed(let index, let entryTerm) = message.body {
+            // In an earlier term than the sender's, this node might still follow a leader that lacks the entry.
+            if message.term <= term { learnCommit(upTo: index, of: entryTerm) }
+            return
+        }
         guard meetTerm(of: message) else { return }
         switch message.body {
         case .vote(let request): receiveVoteRequest(request, message)
@@ -37,7 +42,7 @@ extension RaftCore {
             if role == .leader, peers.position(of: message.from) != nil { takeRead(of: message.from, position: position) }
         case .readIndexResponse(let position, let index):
             if leader == message.from { confirmOwnReads(upTo: position, index: index) }
-        case .removed: break
+        case .removed, .committed: break
         }
     }
 
@@ -89,7 +94,8 @@ extension Message {
     fileprivate var isFromLeader: Bool {
         switch body {
         case .append, .heartbeat, .snapshot: true
-        case .appendResponse, .heartbeatResponse, .vote, .voteResponse, .timeoutNow, .readIndex, .readIndexResponse, .removed:
+        case .appendResponse, .heartbeatResponse, .vote, .voteResponse, .timeoutNow, .readIndex, .readIndexResponse, .removed,
+            .committed:
             false
         }
     }

@@ -173,6 +173,7 @@ extension RaftCore {
         log.advanceApplied(to: index)
         unapplied.remove(upTo: index)
         for change in log.changes where change.index > before && change.index <= index { apply(change) }
+        if deferredTransferTerm != nil { resumeTransfer() }
         leaveJointIfDue()
     }
 

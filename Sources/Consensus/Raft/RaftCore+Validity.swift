@@ -26,6 +26,8 @@ extension RaftCore {
             guard index <= .last else { throw .outOfRange(index.rawValue) }
             // A leader confirms reads at an entry of its own term.
             if message.term >= term, index <= log.commit { try validateCommitted(index, message.term) }
+        case .committed(_, let entryTerm):
+            guard entryTerm <= message.term else { throw .outOfRange(entryTerm.rawValue) }
         case .heartbeatResponse, .vote, .voteResponse, .timeoutNow, .readIndex, .removed: break
         }
     }

@@ -30,6 +30,14 @@ package struct RaftCore: Sendable {
     package var randomizedElectionTicks = 0
     /// Ticks until the campaign that the loss of a connection has called for.
     var fastCampaignCountdown: Int?
+    /// Such campaigns that had to be repeated while they waited for votes.
+    var undecidedCampaignCount = 0
+    /// The leader of this term has asked for a campaign, which waits until a change is applied.
+    var deferredTransferTerm: Term?
+    /// Whether candidates are told what is committed. Older builds do not know that message.
+    package var reportsCommits = false
+    /// In whole ticks, of the members that are at least one tick away.
+    package var roundTripTicks: [NodeID: Int] = [:]
     var random: RaftRandom
     /// The log cannot be written in time: this node neither leads nor campaigns.
     package internal(set) var isStorageStalled = false

@@ -21,7 +21,7 @@ package struct RaftSettings: Sendable {
     package var messageByteCountMax = 1 << 20
     /// Append messages with entries on their way to one peer, and the bytes in them. What comes up meanwhile leaves together when
     /// there is room: a peer's disk takes one after the other anyway, so that more of them would only be smaller. Two, so that it
-    /// has the next one when it is done with the last.
+    /// has the next one when it is done with the last. A distant peer gets more (`adjustWindows`).
     package var inflightCountMax = 2
     package var inflightByteCountMax = 16 << 20
     /// Bytes of entries that a leader has appended and not seen committed; a single proposal may exceed it.

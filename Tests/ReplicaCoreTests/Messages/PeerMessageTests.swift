@@ -41,7 +41,7 @@ struct PeerMessageTests {
         .voteResponse(VoteResponse(isPreVote: true, isGranted: false)),
         .voteResponse(VoteResponse(isPreVote: false, isGranted: true)),
         .timeoutNow, .readIndex(position: 7), .readIndexResponse(position: 7, index: LogIndex(3)),
-        .removed(since: LogIndex(4)),
+        .removed(since: LogIndex(4)), .committed(index: LogIndex(4), term: Term(2)),
     ]
 
     static let messages: [PeerMessage] =
@@ -83,7 +83,17 @@ struct PeerMessageTests {
             .forwardAnswer(ForwardAnswer(term: Term(3), start: 4, sequence: 5, result: .refused($0)))
         } + SnapshotAnswer.Result.allCases.map { .snapshotAnswer(SnapshotAnswer(id: id, result: $0)) }
         + MessageRefusal.allCases.map { .refusal($0) }
-        + CommandMessageCases.messages + [.store(StoreReport()), .store(storeReport)]
+        + CommandMessageCases.messages + reports
+
+    static let reports: [PeerMessage] = [
+        .store(StoreReport()), .store(storeReport), .introduction(genesis.members[0]),
+        .autopilot(AutopilotStatus(.waiting, next: "replace node 2", reason: "it is silent")),
+        .vitals(Vitals(profile: MemberProfile(), start: 1, timings: NodeTimings(), lagMilliseconds: nil, isReady: false)),
+        .vitals(
+            Vitals(
+                profile: MemberProfile(site: "west", zone: "b", role: .reader), start: 2,
+                timings: NodeTimings(fsyncMicroseconds: 3, loopDelayMicroseconds: 4), lagMilliseconds: 5, isReady: true)),
+    ]
 
     static func question(leaseCount: Int) -> PeerMessage {
         let leases = Array(repeating: LeaseReference(7, account: "a", holder: "hh"), count: leaseCount)

@@ -109,8 +109,9 @@ struct LogRecovery {
                 if name.hasSuffix(suffix), LogFormat.segmentNumber(String(name.dropLast(suffix.count))) != nil {
                     note(.unfinishedReserve, name, 0)
                     try fileSystem.unlink(path(name))
-                } else if name != "MARK" {
-                    // The mark says which node the directory belongs to (docs/formats/identity.md).
+                } else if name != "MARK", !name.hasPrefix("superseded-") {
+                    // The mark says which node the directory belongs to, and a promotion sets the old log aside here
+                    // (docs/formats/identity.md).
                     note(.foreignFile, name, 0)
                 }
                 continue

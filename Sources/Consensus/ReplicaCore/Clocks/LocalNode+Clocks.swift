@@ -59,6 +59,7 @@ extension LocalNode {
 
     mutating func take(_ answer: ClockAnswer, from sender: NodeID) {
         guard measuresClocks, answer.request.start == start, answer.request.sentAt <= now else { return }
+        measuredRoundTrip(to: sender, since: answer.request.sentAt)
         clocks.take(answer.milliseconds, of: sender, askedAt: answer.request.sentAt, at: now)
         countClocks()
     }

@@ -80,6 +80,10 @@ extension PeerMessage {
         case digestRequest = 66
         case digestAnswer = 67
         case store = 68
+        case autopilot = 70
+        case vitals = 75
+        case committed = 76
+        case introduction = 77
     }
 
     package enum Limits {
@@ -102,7 +106,7 @@ extension PeerMessage {
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
         case .store: 64
-        case .health, .leaseQuestion, .leaseAnswer: 128
+        case .health, .autopilot, .vitals, .introduction, .leaseQuestion, .leaseAnswer: 128
         case .commandAnswer: CommandAnswer.textByteCountMax
         }
     }

@@ -7,7 +7,7 @@ extension BytesReader {
         guard let kind = PeerMessage.Kind(rawValue: code) else { throw .unknownCode(field: "kind", code: UInt64(code)) }
         switch kind {
         case .append, .appendResponse, .heartbeat, .heartbeatResponse, .vote, .voteResponse, .timeoutNow, .readIndex,
-            .readIndexResponse, .removed:
+            .readIndexResponse, .removed, .committed:
             let term = try readTerm()
             return .raft(term, try readBody(kind))
         case .forward: return .forward(try readForward())
@@ -42,6 +42,9 @@ extension BytesReader {
                     isEmpty: try readBool("is empty"), bodies: try readBodyReport()))
         case .freeSpace: return .freeSpace(try readUInt64())
         case .health: return .health(try readHealthReport())
+        case .autopilot: return .autopilot(try readAutopilotStatus())
+        case .vitals: return .vitals(try readVitals())
+        case .introduction: return .introduction(try readMember())
         case .refusal: return .refusal(try readCode("refusal"))
         case .clockRequest, .clockAnswer:
             let request = ClockRequest(start: try readUInt64(), sentAt: ClockReading(nanoseconds: try readUInt64()))
@@ -118,10 +121,11 @@ extension BytesReader {
         case .readIndex: return .readIndex(position: try readUInt64())
         case .readIndexResponse: return .readIndexResponse(position: try readUInt64(), index: try readIndex("index"))
         case .removed: return .removed(since: try readIndex("since"))
+        case .committed: return .committed(index: try readIndex("index"), term: try readTerm())
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
             .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
             .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace,
-            .health:
+            .health, .autopilot, .vitals, .introduction:
             preconditionFailure("a kind that is not of the core")
         }
     }

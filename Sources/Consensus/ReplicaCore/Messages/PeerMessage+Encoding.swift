@@ -62,6 +62,15 @@ extension [UInt8] {
             appendLittleEndian(answer.request.sentAt.nanoseconds)
             appendLittleEndian(answer.milliseconds)
         case .health(let report): append(report)
+        case .autopilot(let status):
+            append(.autopilot)
+            append(status)
+        case .vitals(let vitals):
+            append(.vitals)
+            appendVitals(vitals)
+        case .introduction(let leader):
+            append(.introduction)
+            append(leader)
         case .refusal(let refusal):
             append(.refusal)
             append(refusal.rawValue)
@@ -126,6 +135,10 @@ extension [UInt8] {
         case .removed(let since):
             beginRaft(.removed, term)
             appendLittleEndian(since.rawValue)
+        case .committed(let index, let entryTerm):
+            beginRaft(.committed, term)
+            appendLittleEndian(index.rawValue)
+            appendLittleEndian(entryTerm.rawValue)
         }
     }
 

@@ -54,6 +54,11 @@ package enum PeerMessage: Hashable, Sendable {
     /// Bytes that the sender's disk has left, for operators.
     case freeSpace(UInt64)
     case health(HealthReport)
+    /// From the leader, so that any member can tell it.
+    case autopilot(AutopilotStatus)
+    case vitals(Vitals)
+    /// The sender's leader, for a member whose state may be too old to know it.
+    case introduction(Member)
     /// For the leader's `LeaseKeeper`. The driver exchanges these two; the replica takes no notice of them.
     case leaseQuestion(number: UInt64, LeaseQuestion)
     /// Nil: the sender cannot answer now.
@@ -70,7 +75,7 @@ package enum PeerMessage: Hashable, Sendable {
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
         case .leaseQuestion, .leaseAnswer: .log
-        case .raft, .clockRequest, .clockAnswer, .health: .control
+        case .raft, .clockRequest, .clockAnswer, .health, .autopilot, .vitals, .introduction: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:
@@ -184,7 +189,7 @@ package struct SnapshotID: Hashable, Sendable {
     }
 }
 
-/// A leader has a snapshot for a follower, who asks for its chunks one after another.
+/// A leader has a snapshot for a follower, who asks for its chunks in order.
 package struct SnapshotOffer: Hashable, Sendable {
     /// The sender's, who leads it.
     package var term: Term

@@ -12,6 +12,8 @@ struct OwnHealth: Sendable {
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
     var reported: NodeProblems = []
+    var timings = NodeTimings()
+    var timedAt = ClockReading.zero
 }
 
 /// What is wrong with each member. A node finds some problems in itself and some in the others, and tells all members of both, so
@@ -91,7 +93,8 @@ extension LocalNode {
         // To a node that lacks much the leader tells a commit no higher than what that node has; its own applied index says more.
         let committed = max(core.commit, core.leader.flatMap { appliedIndex(of: $0) } ?? .zero)
         let behind = committed.rawValue - min(committed.rawValue, applied.rawValue)
-        return behind <= PeerStatus.healthyLagEntryCountMax && applied > .zero ? nil : behind
+        let isClose = behind <= PeerStatus.healthyLagEntryCountMax || lacksOnlyRecentEntries(id, at: now)
+        return isClose && !trailsLeader && applied > .zero ? nil : behind
     }
 
     // MARK: Reports
@@ -108,6 +111,9 @@ extension LocalNode {
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
         case .noConnection(let node): searchAddress(of: node)
+        case .timings(let timings):
+            peers.own.timings = timings
+            peers.own.timedAt = now
         }
     }
 
@@ -144,6 +150,8 @@ extension LocalNode {
         peers.own.reported = own
         peers.excuseUnheard(silence: settings.unreachableMilliseconds, at: now)
         reportHealth(to: core.configuration.members)
+        reportVitals(to: core.configuration.members)
+        compareVoters()
         let all = core.configuration.members.map { HealthReport.Finding($0, problems(of: $0, at: now)) }
         let notes = peers.problemLog.notes(on: all, patience: settings.unreachableMilliseconds, at: now)
         for note in notes { effects.append(.note(note)) }

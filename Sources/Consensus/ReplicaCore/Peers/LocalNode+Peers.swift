@@ -41,6 +41,7 @@ extension LocalNode {
     /// Gives the message to the core.
     mutating func step(_ message: Message) {
         if case .heartbeatResponse = message.body { peers.answered(message.from, at: now) }
+        if case .vote = message.body { core.reportsCommits = version >= .sites }
         do throws(MessageError) { try core.step(message) } catch {
             // A heartbeat names no more than what this node has acknowledged.
             if case .heartbeat = message.body, case .beyondLog = error { peers.own.hasLostEntries = true }
@@ -59,7 +60,10 @@ extension LocalNode {
 
     mutating func take(_ status: NodeStatus, from sender: NodeID) {
         peers.took(status, from: sender, commit: core.commit)
-        if members.member(sender) != nil, !core.configuration.members.hasSorted(sender), core.leader != nil {
+        introduceLeader(to: sender, status)
+        if members.member(sender) != nil || hasDeparted(sender), !core.configuration.members.hasSorted(sender),
+            core.leader != nil
+        {
             send(.refusal(.removed), to: sender)
         }
     }
@@ -75,6 +79,7 @@ extension LocalNode {
         case .founding, .stopped: break
         }
         reportHealth(to: [peer])
+        reportVitals(to: [peer])
         addressAnswered(of: peer)
     }
 
@@ -145,13 +150,34 @@ extension LocalNode {
         }
         // A node that was added and has no state yet does not know the members. A node that was alone adds those of its
         // configuration.
-        let isGathering = !isMember || members.isEmpty || genesis?.members.count == 1
-        var others = isGathering ? configured.filter { $0.node != id && members.member($0.node) == nil } : []
+        let isGathering = !isMember || members.isEmpty || (genesis?.members.count == 1 && topology.predecessors.isEmpty)
+        var others =
+            isGathering ? configured.filter { $0.node != id && members.member($0.node) == nil && !hasDeparted($0.node) } : []
         if let newcomer { others.append(newcomer) }
         for other in others where !contacts.contains(where: { $0.node == other.node }) {
             contacts.append(Contact(node: other.node, incarnation: nil, address: other.address))
         }
+        if let leader = peers.introduced, members.member(leader.node) == nil, core.leader == nil || core.leader == leader.node {
+            contacts.removeAll { $0.node == leader.node }
+            contacts.append(Contact(node: leader.node, incarnation: leader.identity.incarnation, address: leader.address))
+        } else {
+            peers.introduced = nil
+        }
+        forgetDeparted()
         effects.append(.connect(contacts))
+    }
+
+    /// Readers come and go without end, and would use up the room for peers.
+    private mutating func forgetDeparted() {
+        for node in peers.nodes where hasDeparted(node) {
+            peers.forget(node)
+            core.roundTripTicks[node] = nil
+        }
+    }
+
+    /// The cluster assigned the id, and has since removed the node together with its record.
+    package func hasDeparted(_ node: NodeID) -> Bool {
+        topology.wasAssigned(node) && members.member(node) == nil && node != newcomer?.node && node != peers.introduced?.node
     }
 
     // MARK: Health
@@ -178,7 +204,7 @@ extension LocalNode {
 
     /// Whether the node is heard and keeps up, whatever else is wrong with it. This node itself is always heard.
     func contact(with peer: NodeID, at now: ClockReading) -> PeerStatus {
-        let behind = entriesBehind(peer) ?? 0
+        let behind = lacksOnlyRecentEntries(peer, at: now) ? 0 : entriesBehind(peer) ?? 0
         guard peer != id else {
             return behind > PeerStatus.healthyLagEntryCountMax ? .lagging(behind: behind) : .healthy
         }

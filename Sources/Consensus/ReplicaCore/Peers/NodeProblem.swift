@@ -91,4 +91,6 @@ package enum HealthObservation: Hashable, Sendable {
     case outsideStore(isMissing: Bool)
     /// A message to the node was dropped because no connection to it is open.
     case noConnection(NodeID)
+    /// Measured about once for each status.
+    case timings(NodeTimings)
 }

@@ -11,7 +11,8 @@ package enum PeerStatus: Hashable, Sendable {
     /// Another disk than the member's speaks under its id: the member's was wiped or replaced.
     case failed
 
-    /// A node that lacks no more entries than this is healthy, and ready to serve.
+    /// A node that lacks no more entries than this is healthy, and ready to serve. So is one that lacks only recent entries
+    /// (`ReplicaSettings.lagMillisecondsMax`).
     package static let healthyLagEntryCountMax: UInt64 = 1000
 
     var isAlive: Bool {

@@ -10,6 +10,10 @@ struct Peers: Sendable {
         let node: NodeID
         var incarnation: Incarnation
         var status: NodeStatus?
+        var statusAt = ClockReading.zero
+        var vitals: (vitals: Vitals, receivedAt: ClockReading)?
+        /// The newest ones, in milliseconds.
+        var roundTrips: [UInt64] = []
         var freeByteCount: UInt64?
         /// Entries that it lacked of what was committed here when it told its status.
         var behind: UInt64 = 0
@@ -36,6 +40,8 @@ struct Peers: Sendable {
     }
 
     private static let countMax = 1024
+    /// Enough that one of them has met no queue, and few enough to notice a longer route within seconds.
+    private static let roundTripCountMax = 8
 
     /// Sorted by node; of members and of nodes that are about to become members.
     private var peers: [Peer] = []
@@ -46,12 +52,25 @@ struct Peers: Sendable {
 
     var own = OwnHealth()
     var problemLog = ProblemLog()
+    var lag = LagClock()
+    var slow = SlowNodes()
+    /// A leader that this node's state does not know yet.
+    var introduced: Member?
     /// Of members that do not answer at their recorded addresses.
     var searches: [NodeID: AddressSearch] = [:]
 
     // MARK: Peers
 
     subscript(node: NodeID) -> Peer? { peers.first { $0.node == node } }
+
+    /// All of which anything is kept; some may occur twice.
+    var nodes: [NodeID] { peers.map(\.node) + refused.map(\.identity.node) }
+
+    mutating func forget(_ node: NodeID) {
+        peers.removeAll { $0.node == node }
+        refused.removeAll { $0.identity.node == node }
+        searches[node] = nil
+    }
 
     mutating func heard(_ identity: NodeIdentity, at now: ClockReading) {
         update(identity, at: now) { peer in
@@ -105,7 +124,19 @@ struct Peers: Sendable {
     mutating func took(_ status: NodeStatus, from node: NodeID, commit: LogIndex) {
         guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
         peers[place].status = status
+        peers[place].statusAt = peers[place].heardAt ?? .zero
         peers[place].behind = commit.rawValue - min(commit.rawValue, status.applied.rawValue)
+    }
+
+    mutating func took(_ vitals: Vitals, from node: NodeID, at now: ClockReading) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].vitals = (vitals, now)
+    }
+
+    mutating func took(roundTrip milliseconds: UInt64, to node: NodeID) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        if peers[place].roundTrips.count == Self.roundTripCountMax { peers[place].roundTrips.removeFirst() }
+        peers[place].roundTrips.append(milliseconds)
     }
 
     mutating func took(freeByteCount: UInt64, from node: NodeID) {

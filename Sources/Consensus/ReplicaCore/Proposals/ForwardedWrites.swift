@@ -36,7 +36,9 @@ struct ForwardedWrites: Sendable {
     private mutating func append(_ forward: Forward, from sender: NodeID, _ local: inout LocalNode) -> ForwardAnswer.Result? {
         // A node that does not lead this term any more when a forward comes will never lead it again: the answer is final.
         guard local.isLeader, forward.term == local.core.term else { return .refused(.notLeader) }
-        guard isNew(forward, from: sender) else { return nil }
+        // What it forwarded before may be forgotten, so a refusal could contradict an earlier answer.
+        guard local.core.configuration.members.hasSorted(sender) || !local.hasDeparted(sender) else { return nil }
+        guard isNew(forward, from: sender, local) else { return nil }
         guard local.core.configuration.members.hasSorted(sender) else { return .refused(.notMember) }
         guard !forward.commands.isEmpty, forward.commands.allSatisfy({ isOwn($0, of: sender) }) else {
             local.effects.append(.note(.malformedForward(from: sender)))
@@ -53,9 +55,10 @@ struct ForwardedWrites: Sendable {
     }
 
     /// Whether the forward is later than all that have come from its node.
-    private mutating func isNew(_ forward: Forward, from sender: NodeID) -> Bool {
+    private mutating func isNew(_ forward: Forward, from sender: NodeID, _ local: LocalNode) -> Bool {
         let source = Source(node: sender, start: forward.start, sequence: forward.sequence)
         guard let place = sources.firstIndex(where: { $0.node == sender }) else {
+            sources.removeAll { local.hasDeparted($0.node) }
             sources.append(source)
             return true
         }

@@ -66,7 +66,9 @@ struct Proposals: Sendable {
         let hasRoom =
             writes.count < local.settings.proposalCountMax && writes.spanCount < Int(SessionLimits.windowCount)
             && (writes.count == 0 || writes.byteCount + byteCount <= local.settings.proposalByteCountMax)
-        return hasRoom ? nil : .overloaded
+        if hasRoom { return nil }
+        // Without a leader the queue fills at any load, and slowing down would not help.
+        return local.core.leader == nil ? .timedOut : .overloaded
     }
 
     // MARK: To the leader

@@ -39,7 +39,8 @@ struct Reads: Sendable {
             return
         }
         guard count < local.settings.readCountMax else {
-            local.effects.append(.completeRead(request.token, .failed(.overloaded)))
+            let failure: ReadFailure = local.core.leader == nil ? .timedOut : .overloaded
+            local.effects.append(.completeRead(request.token, .failed(failure)))
             return
         }
         let read = Read(request: request, deadline: request.deadline)

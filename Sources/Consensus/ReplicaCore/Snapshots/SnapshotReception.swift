@@ -25,6 +25,7 @@ struct SnapshotReception: Sendable {
     /// Who sends it.
     var source: NodeID
     var stage = Stage.opening
+    var window = ChunkWindow()
     /// It is being installed to replace a damaged state, and the log holds its last entry.
     var keepsLog = false
     /// Chunks with a wrong checksum in a row.

@@ -1,6 +1,6 @@
 import Raft
 
-/// Snapshots on their way to followers. The receiver asks for one chunk after another, so that it sets the pace and a broken
+/// Snapshots on their way to followers. The receiver asks for each chunk, so that it sets the pace and a broken
 /// transfer goes on where it stopped; the sender bounds how many are under way, and their bytes.
 struct SnapshotTransfers: Sendable {
     struct Transfer: Sendable {
@@ -13,8 +13,8 @@ struct SnapshotTransfers: Sendable {
         var offeredAt: ClockReading
         /// The number of chunks up to and including the last one that it asked for.
         var requestedCount: UInt64 = 0
-        /// The chunk that it asked for and that was not sent yet.
-        var requested: UInt64?
+        /// The chunks that it asked for and that were not sent yet, ascending.
+        var requested: [UInt64] = []
 
         var requestedShare: Double { Double(requestedCount) / Double(max(offer.chunkCount, 1)) }
 
@@ -117,8 +117,11 @@ struct SnapshotTransfers: Sendable {
             chunk < transfers[place].offer.chunkCount
         else { return }
         transfers[place].heardAt = now
-        transfers[place].requestedCount = chunk + 1
-        transfers[place].requested = chunk
+        // A chunk of the window that is asked for again is no step back, but a receiver that starts over is one.
+        let (count, window) = (transfers[place].requestedCount, UInt64(ChunkWindow.countMax))
+        transfers[place].requestedCount = chunk + window < count ? chunk + 1 : max(count, chunk + 1)
+        let others = transfers[place].requested.filter { $0 != chunk && max($0, chunk) - min($0, chunk) < window }
+        transfers[place].requested = (others + [chunk]).sorted()
     }
 
     mutating func offered(_ node: NodeID, at now: ClockReading) {
@@ -148,13 +151,14 @@ struct SnapshotTransfers: Sendable {
 
     /// A chunk that may be sent now; the transfers take turns.
     mutating func takeRequested() -> (node: NodeID, id: SnapshotID, chunk: UInt64)? {
-        guard let place = transfers.firstIndex(where: { $0.requested != nil }), let chunk = transfers[place].requested else {
+        guard let place = transfers.firstIndex(where: { !$0.requested.isEmpty }), let chunk = transfers[place].requested.first
+        else {
             return nil
         }
         let byteCount = UInt64(transfers[place].offer.byteCount(ofChunk: chunk))
         guard allowance >= byteCount else { return nil }
         if allowance != .max { allowance -= byteCount }
-        transfers[place].requested = nil
+        transfers[place].requested.removeFirst()
         let transfer = transfers.remove(at: place)
         transfers.append(transfer)
         return (transfer.node, transfer.offer.id, chunk)

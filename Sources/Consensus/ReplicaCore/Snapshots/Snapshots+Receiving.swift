@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 
 /// The follower's side.
@@ -63,25 +64,45 @@ extension Snapshots {
     /// The next chunk, or the end.
     private mutating func next(_ chunk: UInt64, of current: SnapshotReception, _ local: inout LocalNode) {
         if chunk < current.offer.chunkCount {
-            ask(for: chunk, &local)
+            reception?.stage = .receiving(chunk: chunk, askedAt: local.now, isStoring: false)
+            fillWindow(from: chunk, &local)
+            if let early = reception?.window.early.removeValue(forKey: chunk) { receive(early, from: current.source, &local) }
         } else {
             reception?.stage = .finishing
             local.effects.append(.finishReception(current.id))
         }
     }
 
+    /// Asks for a chunk again. Those after it may have been lost too, and are asked for once it has come.
     private mutating func ask(for chunk: UInt64, _ local: inout LocalNode) {
         guard let current = reception else { return }
         reception?.stage = .receiving(chunk: chunk, askedAt: local.now, isStoring: false)
+        reception?.window.askedEnd = chunk + 1
         local.send(.snapshotRequest(SnapshotRequest(id: current.id, chunk: chunk)), to: current.source)
     }
 
+    private mutating func fillWindow(from first: UInt64, _ local: inout LocalNode) {
+        guard let current = reception else { return }
+        // An older sender remembers only the last request.
+        let isPipelined = (local.peers[current.source]?.status?.version ?? current.offer.version) >= .sites
+        let end = min(first + (isPipelined ? current.window.count : 1), current.offer.chunkCount)
+        for chunk in first..<end where chunk >= current.window.askedEnd && current.window.early[chunk] == nil {
+            reception?.window.asked(for: chunk, at: local.now)
+            local.send(.snapshotRequest(SnapshotRequest(id: current.id, chunk: chunk)), to: current.source)
+        }
+        reception?.window.askedEnd = max(end, current.window.askedEnd)
+    }
+
     mutating func receive(_ chunk: SnapshotChunk, from sender: NodeID, _ local: inout LocalNode) {
-        guard let current = reception, case .receiving(let expected, let askedAt, isStoring: false) = current.stage else {
+        guard let current = reception, case .receiving(let expected, let askedAt, let isStoring) = current.stage else { return }
+        // Of another snapshot, of another leader, or late.
+        guard current.id == chunk.id, current.source == sender, chunk.number >= expected else { return }
+        reception?.window.received(chunk.number, at: local.now)
+        guard chunk.number == expected else {
+            if chunk.number - expected < UInt64(ChunkWindow.countMax) { reception?.window.early[chunk.number] = chunk }
             return
         }
-        // Of another snapshot, of another leader, late or repeated.
-        guard current.id == chunk.id, current.source == sender, chunk.number == expected else { return }
+        guard !isStoring else { return }
         guard chunk.isWhole, chunk.bytes.count == current.offer.byteCount(ofChunk: expected) else {
             reception?.damagedCount += 1
             if current.damagedCount + 1 >= SnapshotReception.damagedCountMax {

@@ -1,3 +1,4 @@
+import BodyReplication
 import Logging
 import MetadataState
 import NIOPosix
@@ -5,6 +6,7 @@ import PeerTransport
 import Raft
 import RaftStorage
 import ReplicaCore
+import Synchronization
 
 extension RaftNode {
     func perform(_ action: LogPipeline.Action) {
@@ -21,8 +23,16 @@ extension RaftNode {
                 try applier.publishReplaced()
                 logger.notice("Installed a snapshot", metadata: ["index": "\(applier.published?.index ?? 0)"])
             } catch { handle(.installFailed(detail: "the installed state cannot be read: \(error)")) }
-        case .tell(let event): handle(event)
+        case .tell(let event):
+            handle(event)
+            if case .installed = event { publishTopology() }
         }
+    }
+
+    private func publishTopology() {
+        let topology = replica.local.topology
+        publishedTopology.withLock { $0 = topology }
+        bodies.configure(BodyPeers(replica.local))
     }
 
     // MARK: The log's thread
@@ -47,6 +57,7 @@ extension RaftNode {
         case .applied(let report):
             log.applied(upTo: report.index)
             handle(.applied(report))
+            if report.topology != nil { publishTopology() }
         case .applyFailed(let failure):
             // The next start rebuilds the store, where it would otherwise fail at the same entry.
             if case .store(let cause) = failure, cause.isDamage { remember(.damaged(cause.description)) }

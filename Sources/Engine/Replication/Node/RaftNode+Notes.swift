@@ -15,6 +15,7 @@ struct NoteGate {
         if case .command = note { return true }
         // The replica notes each of these once.
         if case .problem = note { return true }
+        if case .decision = note { return true }
         if let last = noted[note], now.milliseconds(since: last) < Self.spacingMilliseconds { return false }
         if noted.count >= Self.countMax { noted = [:] }
         noted[note] = now
@@ -54,6 +55,9 @@ extension RaftNode {
             logger.warning("Failed to check the store; will retry", metadata: ["error": "\(detail)"])
         case .sessionExpired(let session):
             logger.warning("This node's session expired; starting a new one", metadata: ["start": "\(session.start)"])
+        case .decision(let decision):
+            logger.notice(
+                "The autopilot made a decision", metadata: ["action": "\(decision.action)", "reason": "\(decision.reason)"])
         case .bootstrap(let state): write(state)
         case .command(let command, let author, let outcome): audit(command, author, outcome)
         }
@@ -78,6 +82,7 @@ extension RaftNode {
         }
         switch outcome {
         case .done, .snapshot, .verified: metadata["outcome"] = "done"
+        case .joined(let grant): metadata["outcome"] = "joined as node \(grant.node.rawValue)"
         case .refused(let refusal): metadata["outcome"] = "refused: \(refusal)"
         case .unknown(let doubt): metadata["outcome"] = "unknown: \(doubt)"
         }
@@ -125,6 +130,14 @@ extension OperatorCommand {
         case .transferLeadership(let node): return about(node, .transferLeadership)
         case .verify: return ["action": "\(Action.verify.rawValue)"]
         case .takeSnapshot: return ["action": "\(Action.takeSnapshot.rawValue)"]
+        case .changeTopology(.addToken(let token, _)):
+            return ["action": "\(Action.changeTopology.rawValue)", "change": "addToken(id: \(token.id))"]
+        case .changeTopology(let change): return ["action": "\(Action.changeTopology.rawValue)", "change": "\(change)"]
+        case .setVoters(let nodes): return ["action": "\(Action.setVoters.rawValue)", "nodes": "\(nodes.map(\.rawValue))"]
+        case .switchSite(let site): return ["action": "\(Action.switchSite.rawValue)", "site": "\(site)"]
+        case .join(let request):
+            return ["action": "\(Action.join.rawValue)", "address": "\(String(decoding: request.address, as: UTF8.self))"]
+        case .leave(let node): return about(node, .leave)
         }
     }
 }

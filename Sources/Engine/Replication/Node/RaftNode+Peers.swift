@@ -24,7 +24,7 @@ extension RaftNode: PeerTransportDelegate {
     }
 
     func connect(_ contacts: [Contact]) {
-        bodies.configure(replica.local.core.configuration)
+        bodies.configure(BodyPeers(replica.local))
         var known: [PeerContact] = []
         for contact in contacts {
             // An address that a configuration has brought is UTF-8; a peer's may be anything.
@@ -68,6 +68,7 @@ extension RaftNode: PeerTransportDelegate {
     }
 
     package func refused(by node: UInt64, reason: PeerRefusal) {
+        if reason == .wrongCluster { promotion.suspect(NodeID(node)) }
         guard let refusal = MessageRefusal(reason) else { return }
         if refusal == .removed, isTurnedAway(by: node) { handle(.turnedAway) }
         handle(.refusedBy(NodeID(node), refusal))

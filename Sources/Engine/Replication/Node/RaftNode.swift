@@ -75,11 +75,16 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let leaseCalls = Mutex(LeaseCalls())
     let metrics: ReplicationMetrics
     let bodies: BodyExchange
+    let promotion: PromotionState
     private let group: MultiThreadedEventLoopGroup
     private let inbox = Mutex(Inbox())
     private let removal = Atomic<Bool>(false)
     private let version = Atomic<UInt32>(0)
     private let leadership = Atomic<Bool>(false)
+    let publishedTopology: Mutex<Topology>
+
+    /// As of the last entry that is applied here.
+    package var topology: Topology { publishedTopology.withLock { $0 } }
 
     /// The rules by which the cluster works, as far as is known here: later it may be newer ones.
     package var clusterVersion: ClusterVersion { ClusterVersion(version.load(ordering: .relaxed)) }
@@ -95,7 +100,9 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let transport: PeerTransport
     private(set) lazy var bulkLanes = makeBulkLanes()
     var log: LogPipeline
-    var lag = LagClock()
+    private var meter = TimingMeter()
+    private var measuredAt = ContinuousClock.now
+    private var tickDueAt = ContinuousClock.now
     var stopReason: StopReason?
     /// Peers that have turned this node away as one that was removed, since it had a leader.
     var removers: Set<UInt64> = []
@@ -120,7 +127,9 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         identityFile = opened.identityFile
         writer = opened.writer
         metrics = opened.metrics
+        promotion = opened.promotion
         replica = opened.replica
+        publishedTopology = Mutex(opened.replica.local.topology)
         log = LogPipeline(applied: opened.replica.local.applied)
         self.group = group
         loop = group.next()
@@ -261,7 +270,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
                         token: token, kind: kind, operation: operation, level: level,
                         deadline: now.adding(milliseconds: timeout))),
                 at: now)
-        case .read(_, _, let caller) where isRemoved: caller(.failed(.stopped(.removed)))
+        case .read(_, _, let caller) where isRemoved: caller(.failed(.stopped(stopReason ?? .removed)))
         case .read(let options, let timeout, let caller):
             let now = BootClock.now
             let token = reads.add(caller)
@@ -338,6 +347,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
 
     /// A `RepeatedTask` would make two promises for each tick.
     private func scheduleTick() {
+        tickDueAt = ContinuousClock.now + .milliseconds(configuration.tickMilliseconds)
         // It fails only when the loop has ended.
         timer = try? loop.scheduleCallback(in: .milliseconds(configuration.tickMilliseconds), handler: self)
     }
@@ -349,11 +359,23 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     }
 
     private func tick() {
-        lag.tick(at: BootClock.now, last: replica.lastIndex.rawValue)
+        measure()
         for envelope in deferred.takeAll() { write(envelope) }
         handle(.tick)
         tickLeaseCalls()
         drain()
+    }
+
+    private func measure() {
+        let now = ContinuousClock.now
+        meter.ticked(late: now - tickDueAt)
+        guard now - measuredAt >= Duration.milliseconds(configuration.replica.statusMilliseconds) else { return }
+        measuredAt = now
+        let timings = meter.report(
+            writes: metrics.takeWrites(), isWriting: log.waitingCount > 0, processorTime: TimingMeter.threadProcessorTime)
+        handle(.observed(.timings(timings)))
+        // The round trips may have changed.
+        bodies.configure(BodyPeers(replica.local))
     }
 
     // MARK: Start and end
@@ -387,6 +409,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             let isMember = replica.local.core.configuration.members.contains(node)
             return isMember || transport.refusalByContacts(of: peer) == nil ? nil : .removed
         }
+        if replica.local.hasDeparted(node) { return .removed }
         if configuration.nodes.contains(where: { $0.id == node }) { return nil }
         return transport.refusalByContacts(of: peer)
     }
@@ -415,10 +438,15 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         try? await group.shutdownGracefully()
     }
 
-    /// A leader that stops asks the follower that has most to take over: its clients then wait for a round trip, not for an election.
+    /// A leader that stops asks the voter that the plan prefers, or else the one that has most, to take over. Its clients
+    /// then wait for a round trip, not for an election.
     private func handOver() async {
         let successor: NodeID? = try? await loop.submit { [self] in
             guard replica.local.core.role == .leader else { return nil }
+            if replica.local.topology.plan != nil {
+                let preferred = replica.local.successors.first { replica.local.core.progress(of: $0)?.isActive == true }
+                if let preferred { return preferred }
+            }
             let voters = replica.local.core.configuration.voters
             return replica.local.core.peers.filter { $0.node != identity.node && $0.isActive && voters.contains($0.node) }
                 .max { $0.match < $1.match }?.node
@@ -471,6 +499,12 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         redirectLeaseCalls(nil)
         leadership.store(false, ordering: .relaxed)
         if case .shutdown = reason { return }
+        if reason == .frozen || reason == .reopening {
+            // The other survivors still call on the peer port.
+            timer.take()?.cancel()
+            return
+        }
+        if case .superseded = reason { removal.store(true, ordering: .relaxed) }
         if case .removed = reason { leave() }
         if case .diverged(let detail) = reason { remember(.diverged(detail)) }
         logger.critical("The replica has stopped: writes and linearizable reads will fail", metadata: ["reason": "\(reason)"])

@@ -25,6 +25,8 @@ package struct RaftNodeConfiguration: Sendable {
     package var nodes: [Node]
     /// An empty directory founds no cluster: the node waits until a leader adds it. The other nodes of `nodes` are whom it then answers.
     package var joins = false
+    /// Of an empty directory whose cluster has already admitted it; nil: a random one.
+    package var incarnation: Incarnation?
     /// Where this node listens for its peers; port 0 takes a free one.
     package var listenHost: String
     package var listenPort: Int
@@ -78,6 +80,7 @@ package enum RaftNodeError: Error, Sendable, CustomStringConvertible {
     case damagedState(String)
     case transport(PeerTransportError)
     case noThread
+    case promotion(String)
     /// It is to join a cluster, and has data of its own.
     case joinsWithData(directory: String)
 
@@ -94,6 +97,7 @@ package enum RaftNodeError: Error, Sendable, CustomStringConvertible {
             }
         case .damagedState(let detail): "the state is damaged: \(detail)"
         case .transport(let error): "the peer port: \(error)"
+        case .promotion(let detail): detail
         case .noThread: "the system cannot create another thread"
         case .joinsWithData(let directory):
             "\(directory) holds data of a single node, but metadata.replication.join is set: joining a cluster would discard that data. Join with an empty data directory, or bootstrap a cluster from this one (without join)"

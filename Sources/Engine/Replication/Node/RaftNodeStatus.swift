@@ -34,7 +34,7 @@ package struct RaftNodeStatus: Sendable {
         /// On the leader, what the peer's log lacks of its own; elsewhere, what the peer had not applied of what was committed here when it
         /// said how far it is. Nil: it has not said.
         package var lagEntries: UInt64?
-        /// For how long the leader has had what the peer lacks, in milliseconds; nil where only the leader knows.
+        /// The age of the oldest committed entry that it lacks. Nil: it has not said.
         package var lagMilliseconds: UInt64?
         /// What it lacks of the bodies, as it said last. Nil: it has not said.
         package var bodies: BodyReport?
@@ -46,6 +46,14 @@ package struct RaftNodeStatus: Sendable {
         package var problems: [NodeProblem] = []
         /// What this node's last attempt to connect to it ran into; nil: they are connected.
         package var connectionError: String?
+        /// As the topology records it.
+        package var profile = MemberProfile()
+        /// Nil: it has sent none lately.
+        package var vitals: Vitals?
+        /// From this node.
+        package var roundTripMilliseconds: UInt64?
+        package var isDraining = false
+        package var isMarkedSlow = false
     }
 
     package var node: UInt64
@@ -70,6 +78,15 @@ package struct RaftNodeStatus: Sendable {
     package var transport: TransportFigures
     package var load = Load()
     package var store = StoreStatus()
+    package var topology = Topology()
+    package var autopilot: AutopilotStatus?
+    /// This node's count of its starts.
+    package var start: UInt64 = 0
+
+    package var lagMilliseconds: UInt64? { own?.lagMilliseconds }
+    package var isDraining: Bool { own?.isDraining ?? false }
+    package var isMarkedSlow: Bool { own?.isMarkedSlow ?? false }
+    private var own: Peer? { peers.first { $0.id == node } }
 
     /// What waits, and what the log and the snapshots take.
     package struct Load: Sendable {
@@ -140,7 +157,8 @@ extension RaftNode {
             commitIndex: commit, applied: applied, lastIndex: last,
             version: replica.local.version.rawValue, supportedVersion: replica.local.settings.version.rawValue,
             peers: peers(core, applied), operation: replica.membershipProgress,
-            transport: transportFigures(bulkTraffic), load: load, store: storeStatus)
+            transport: transportFigures(bulkTraffic), load: load, store: storeStatus, topology: replica.local.topology,
+            autopilot: replica.local.autopilotStatus, start: replica.local.start)
     }
 
     private var load: RaftNodeStatus.Load {
@@ -212,13 +230,13 @@ extension RaftNode {
             peer.freeByteCount = replica.local.freeByteCount(of: node)
             peer.problems = replica.local.problems(of: node, at: now).all
             peer.connectionError = transport.trouble(with: node.rawValue)
-            if node == identity.node {
-                peer.appliedIndex = applied.index
-                peer.lagMilliseconds = lag.milliseconds(behind: applied.index, last: core.commit.rawValue, at: now)
-            } else if core.role == .leader, let lagEntries = peer.lagEntries {
-                let last = core.lastIndex.rawValue
-                peer.lagMilliseconds = lag.milliseconds(behind: last - min(last, lagEntries), last: last, at: now)
-            }
+            if node == identity.node { peer.appliedIndex = applied.index }
+            peer.lagMilliseconds = replica.local.lagMilliseconds(of: node)
+            peer.profile = replica.local.topology.profile(of: node)
+            peer.vitals = replica.local.vitals(of: node)
+            peer.roundTripMilliseconds = replica.local.roundTripMilliseconds(to: node)
+            peer.isDraining = replica.local.isDraining(node)
+            peer.isMarkedSlow = replica.local.isMarkedSlow(node)
             return peer
         }
     }

@@ -1,6 +1,7 @@
 import Metrics
 import Raft
 import RaftStorage
+import Synchronization
 
 /// Replication's figures for operators, under `rustfs_metadata_…`.
 package final class ReplicationMetrics: Sendable {
@@ -16,6 +17,7 @@ package final class ReplicationMetrics: Sendable {
     private let logWriteDuration = Timer(label: "rustfs_metadata_log_write_duration_seconds")
     private let logWriteSize = Recorder(label: "rustfs_metadata_log_write_size_bytes")
     private let applyDuration = Timer(label: "rustfs_metadata_apply_duration_seconds")
+    private let writes = Mutex<(count: Int, time: Duration)>((0, .zero))
 
     package init() {}
 
@@ -39,6 +41,15 @@ package final class ReplicationMetrics: Sendable {
     func wrote(_ round: LogWriter.Round) {
         logWriteDuration.record(duration: round.duration)
         logWriteSize.record(round.byteCount)
+        writes.withLock { $0 = ($0.count + 1, $0.time + round.duration) }
+    }
+
+    /// The log's writes since the last call.
+    func takeWrites() -> (count: Int, time: Duration) {
+        writes.withLock { writes in
+            defer { writes = (0, .zero) }
+            return writes
+        }
     }
 
     /// - Parameter nanoseconds: from the call to its outcome.

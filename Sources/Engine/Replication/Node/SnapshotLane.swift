@@ -11,8 +11,8 @@ import Synchronization
 ///
 /// What comes is given on the transport's loop; `send` from any thread.
 final class SnapshotLane: Sendable {
-    /// Received chunks that the replica's loop has not seen yet; more are dropped. It asks for one at a time, and again for what is lost.
-    private static let waitingCountMax = 4
+    /// Received chunks that the replica's loop has not seen yet; more are dropped. It asks again for what is lost.
+    private static let waitingCountMax = ChunkWindow.countMax + 4
 
     private let transport: PeerTransport
     private let logger: Logger

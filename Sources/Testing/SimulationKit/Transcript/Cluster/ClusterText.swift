@@ -107,6 +107,7 @@ extension Message.Body {
         case .readIndex: "MsgReadIndex"
         case .readIndexResponse: "MsgReadIndexResp"
         case .removed: "MsgRemoved"
+        case .committed: "MsgCommitted"
         }
     }
 
@@ -129,6 +130,7 @@ extension Message.Body {
         case .readIndex(let number): return position(number)
         case .readIndexResponse(let number, let index): return "\(position(number)) Index:\(index)"
         case .removed(let index): return " Since:\(index)"
+        case .committed(let index, let term): return " Log:\(term)/\(index)"
         }
     }
 }

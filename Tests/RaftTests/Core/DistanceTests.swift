@@ -1,0 +1,81 @@
+import Raft
+import Testing
+
+@Suite("Members that are far away")
+struct DistanceTests {
+    /// Node 1 dies, and each message between the others takes four ticks. - Returns: the terms that it took; nil: no leader.
+    private func failover(roundTripTicks: Int?) throws -> UInt64? {
+        var lab = try Lab(voters: 3) { settings in
+            (settings.usesPreVote, settings.electionTicks) = (true, 1000)
+            settings.fastRetryTicks = 5...7
+        }
+        try lab.elect(1)
+        let before = lab[2].term
+        lab.act(2) { core in
+            core.roundTripTicks[NodeID(3)] = roundTripTicks
+            core.connectionLost(to: NodeID(1))
+        }
+        var wire: [[Message]] = Array(repeating: [], count: 4)
+        for _ in 0..<200 {
+            for message in wire.removeFirst() where message.to != NodeID(1) {
+                try lab.act(Int(message.to.rawValue)) { try $0.step(message) }
+            }
+            if lab[2].role == .leader { return lab[2].term.rawValue - before.rawValue }
+            for node in 2...3 {
+                lab.act(node) { $0.tick() }
+                lab.write(node)
+            }
+            wire.append(lab.messages)
+            lab.messages = []
+        }
+        return nil
+    }
+
+    @Test("A campaign waits for its votes if the round trip is known, and backs off until it does otherwise")
+    func campaigns() throws {
+        #expect(try failover(roundTripTicks: 8) == 1)
+        #expect(try failover(roundTripTicks: nil) != nil)
+    }
+
+    @Test("A node that nobody answers keeps asking at the same pace")
+    func noBackOffAlone() throws {
+        var lab = try Lab(voters: 3) { settings in
+            settings.usesPreVote = true
+            (settings.fastCampaignTicks, settings.fastRetryTicks) = (0...0, 5...5)
+        }
+        try lab.elect(1)
+        lab.act(2) { $0.connectionLost(to: NodeID(1)) }
+        for _ in 0..<50 { lab.act(2) { $0.tick() } }
+        #expect(lab.messages.filter { $0.to == NodeID(3) }.count == 11)
+    }
+
+    @Test("A distant peer's window opens tick by tick for one round trip, and a nearby peer's stays at two")
+    func window() throws {
+        var lab = try Lab(voters: 3)
+        try lab.elect(1)
+        lab.act(1) { $0.roundTripTicks = [NodeID(3): 8] }
+        for tick in 0..<12 {
+            for _ in 0..<5 { try lab.act(1) { _ = try $0.propose([1]) } }
+            let expected = 2 + 2 * min(tick, 8)
+            #expect(lab[1].progress(of: NodeID(2))?.inflights.count == 2)
+            #expect(lab[1].progress(of: NodeID(3))?.inflights.count == expected)
+            lab.act(1) { $0.tick() }
+        }
+        try lab.settle()
+        #expect(lab[3].commit == lab[1].lastIndex)
+    }
+
+    @Test("A learner gives up on a silent leader")
+    func silentLeader() throws {
+        var lab = try Lab(voters: 1, learners: [2])
+        try lab.elect(1)
+        for _ in 0..<(2 * lab.settings.electionTicks) {
+            #expect(lab[2].leader == NodeID(1))
+            lab.act(2) { core in
+                core.tick()
+                core.forgetSilentLeader()
+            }
+        }
+        #expect(lab[2].leader == nil)
+    }
+}
