@@ -53,6 +53,18 @@ struct OutsideBodyTests {
         }
     }
 
+    @Test("A notice in the store concerns only the cluster that it names")
+    func succession() async throws {
+        try await withEngine { engine in
+            _ = try await put("k", block + 5, engine)
+            let notice = SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: 12)
+            #expect(await engine.outside.post(notice))
+            #expect(store.objects["superseded/ab/cd/12"] == ByteBuffer())
+            #expect(await engine.outside.notice(about: "ab") == notice)
+            for other in ["a", "cd"] { #expect(await engine.outside.notice(about: other) == nil) }
+        }
+    }
+
     @Test("A writer puts nothing once its reservation has ended")
     func lapse() async throws {
         try await withEngine { engine in

@@ -106,6 +106,9 @@ extension EngineError {
 
     static let accessChanged = EngineError(.accessChanged, "policies or users were changed meanwhile")
 
+    package static let lostBody = EngineError(
+        .corruption, "the object's content was lost when this site was promoted; it returns if a node that has it rejoins")
+
     /// The node was removed from its cluster: nothing that it holds may be shown any more.
     package static let removedNode = EngineError(.unavailable, "this node was removed from the cluster")
 }

@@ -9,4 +9,12 @@ package struct LostObject: Hashable, Sendable {
     package let key: ObjectKey
     package let kind: Kind
     package let size: UInt64
+    /// When it was written, UTC.
+    package let modifiedMilliseconds: UInt64
+
+    package init(bucket: String, key: ObjectKey, kind: Kind, size: UInt64, modifiedMilliseconds: UInt64) {
+        (self.bucket, self.key, self.kind, self.size, self.modifiedMilliseconds) = (
+            bucket, key, kind, size, modifiedMilliseconds
+        )
+    }
 }

@@ -5,6 +5,7 @@ import BodyIdentity
 ///     <root>/START                  how often the store was opened
 ///     <root>/HELD, <root>/SWEEP     orphans are not deleted; the operator allows it
 ///     <root>/REPLACED, EXPLAINED    the state was replaced; the orphans that this has left
+///     <root>/KEEP, set-aside/       the node has changed clusters; the orphans that this has left
 ///     <root>/SCRUB                  how far the scrub has got
 ///     <root>/tmp/<32>.<32 digits>   a body being written, and by whom
 ///     <root>/ab/cd/<32 digits>      a body
@@ -18,13 +19,15 @@ struct StoreLayout: Sendable {
     var permission: String { root + "/SWEEP" }
     var replaced: String { root + "/REPLACED" }
     var explained: String { root + "/EXPLAINED" }
+    var keep: String { root + "/KEEP" }
+    var aside: StoreLayout { StoreLayout(root: root + "/set-aside") }
     var scrub: String { root + "/SCRUB" }
     var temporaryDirectory: String { root + "/tmp" }
 
     /// What else lies in the root, with the files by which the node knows its directories (docs/formats/identity.md).
     static let rootNames: Set<String> = [
         "START", "tmp", "START.new", "HELD", "SWEEP", "REPLACED", "REPLACED.new", "EXPLAINED", "EXPLAINED.new", "MARK",
-        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new",
+        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new", "KEEP", "set-aside",
     ]
 
     func temporary(_ name: TemporaryName) -> String { "\(temporaryDirectory)/\(name)" }

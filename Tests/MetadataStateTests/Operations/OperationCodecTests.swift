@@ -108,6 +108,7 @@ import Testing
                 expected: CommitPosition(index: 3, offset: 4),
                 changes: [AccessChange(key: "user", value: nil), AccessChange(key: "ключ", value: [])])),
         .outside(.renew(OutsideFormatTests.copy)),
+        .recoverBodies([BodyID(origin: 1, sequence: 2)]),
         .abandonBodies([]),
         .abandonBodies([BodyID(origin: 1, sequence: 2), BodyID(origin: .max, sequence: 0)]),
     ]

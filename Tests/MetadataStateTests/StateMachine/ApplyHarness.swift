@@ -48,6 +48,17 @@ struct ApplyHarness {
         index = indexBefore
     }
 
+    /// Makes the state that of a promoted cluster, whose change feed begins with its first entry.
+    mutating func promote(lacking: [BodyID] = [], at milliseconds: UInt64 = 1_000) throws {
+        let transaction = store.makeTransaction()
+        try machine.promote(as: OutsideID(high: 9, low: 9), at: milliseconds, lacking: lacking, in: transaction)
+        index = machine.appliedIndex
+        machine.beginChangeHistory(from: index + 1, in: transaction)
+        try store.commit(transaction, durability: .synced)
+        try reload()
+        try expectConsistent()
+    }
+
     /// Discards the machine with its caches and loads another one from the store.
     mutating func reload() throws {
         machine = try MetadataStateMachine(loading: store.makeSnapshot())

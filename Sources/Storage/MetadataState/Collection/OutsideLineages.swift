@@ -32,6 +32,14 @@ package struct OutsideLineages: FieldRecord {
         }
     }
 
+    /// Goes on in a new lineage and adopts the old one. A clone or a superseded site may still be using that, so its owner's claim is
+    /// left to the operator.
+    package mutating func leave(for next: OutsideID, at index: UInt64, stores names: [String]) {
+        let left = self
+        fork(to: next, at: index, stores: names)
+        succeed(left, stores: names, isSoleOwner: false)
+    }
+
     /// - Returns: false if the change is outdated. Nothing has changed then.
     package mutating func apply(_ change: LineageChange, at index: UInt64, milliseconds: UInt64, stores names: [String]) -> Bool
     {
@@ -47,10 +55,7 @@ package struct OutsideLineages: FieldRecord {
             record.others[place].phase = .swept
         case (.forget, let other): record.others.removeAll { $0.id == other && $0.adoptionIndex == change.index }
         case (.fork, let next):
-            let left = self
-            fork(to: next, at: change.index, stores: names)
-            // Unlike after a restore, a clone may still be using the lineage, so its owner's claim is left to the operator.
-            succeed(left, stores: names, isSoleOwner: false)
+            leave(for: next, at: change.index, stores: names)
             return true
         }
         self[store: change.store] = record

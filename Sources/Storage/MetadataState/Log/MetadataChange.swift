@@ -50,6 +50,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case fenceRequest = 43
     case forgetRequests = 44
     case outside = 45
+    case recoverBodies = 46
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -91,6 +92,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case fenceRequest(FenceRequest)
     case forgetRequests(ForgetRequests)
     case outside(OutsideChange)
+    case recoverBodies([BodyID])
 }
 
 extension MetadataChange {
@@ -134,6 +136,7 @@ extension MetadataChange {
         case .fenceRequest(let request): visitor.visit(request)
         case .forgetRequests(let request): visitor.visit(request)
         case .outside(let request): visitor.visit(request)
+        case .recoverBodies(let ids): visitor.visit(RecoverBodies(ids: ids))
         }
     }
 
@@ -177,6 +180,7 @@ extension MetadataChange {
         case .fenceRequest: try FenceRequest(from: &decoder).change
         case .forgetRequests: try ForgetRequests(from: &decoder).change
         case .outside: try OutsideChange(from: &decoder).change
+        case .recoverBodies: try RecoverBodies(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

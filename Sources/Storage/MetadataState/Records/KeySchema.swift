@@ -155,6 +155,11 @@ package enum KeySchema {
     /// Above all keys with a prefix that ends in "/".
     static func past(_ prefix: [UInt8]) -> [UInt8] { prefix.dropLast() + [UInt8(ascii: "0")] }
 
+    static let lostPrefix = Array("lost/".utf8)
+
+    /// Marks a referenced body that no member is known to have. The value is its length.
+    package static func lost(_ id: BodyID) -> [UInt8] { lostPrefix + body(id) }
+
     // MARK: changes
 
     /// The family of manifests, above those of all buckets: changes are written in order and go in order, and it has little else to do.

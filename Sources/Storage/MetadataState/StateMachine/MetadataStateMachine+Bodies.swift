@@ -61,6 +61,7 @@ extension MetadataStateMachine {
             return
         }
         writer.delete(KeySchema.body(id), in: KeySchema.bodies, removing: stored.contribution)
+        try unmarkLost(id, &writer)
         var mayHaveFiles = stored.record.isLocal
         if case .some = outside {
             try releaseCopy(stored.record.copy, &writer)

@@ -4,13 +4,12 @@ package import KeyValueStore
 /// Giving up objects whose bodies are lost. This is for the copy of a state that is being backed up or restored, never for a live one:
 /// it is no operation, takes no index, and does not appear in the change feed.
 extension MetadataStateMachine {
-    /// Everything that needs one of the bodies, in the order of the store. Reads all versions, because the reference of a body that
-    /// several versions share does not name them.
+    /// Everything that needs one of the bodies, in the order of the store.
     package func objects(
         needing bodies: Set<BodyID>, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) -> [LostObject] {
-        do throws(ApplyStop) { return try find(bodies, DigestingTransaction(transaction, digest: digest)) } catch {
-            throw Self.failure(error)
+        do throws(MetadataReadError) { return try MetadataReader(transaction, tier: .all).objects(needing: bodies) } catch {
+            throw .damaged(RecordDamage("store", "\(error)"))
         }
     }
 
@@ -37,53 +36,6 @@ extension MetadataStateMachine {
         case .failed(let failure): failure
         case .refused(let refusal): .damaged(RecordDamage("BucketRecord", "\(refusal)"))
         }
-    }
-
-    private func find(
-        _ bodies: Set<BodyID>, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> [LostObject] {
-        // Above the keys of all buckets: their names are ASCII, and their numbers never get that far.
-        let end = [UInt8](repeating: 0xFF, count: KeySchema.bucketIDByteCount)
-        var names: [BucketID: String] = [:]
-        try writer.scan(KeySchema.buckets, from: [], to: end, BucketRecord.decode) { (key, stored) throws(ApplyStop) in
-            names[stored.record.id] = String(decoding: key, as: UTF8.self)
-            return true
-        }
-        func lost(_ key: [UInt8], _ kind: LostObject.Kind, size: UInt64) throws(ApplyStop) -> LostObject {
-            guard let id = unsafe KeySchema.bucketID(in: key.span.bytes), let bucket = names[id],
-                let objectKey = unsafe KeySchema.objectKey(in: key.span.bytes)
-            else { throw .damaged("BucketRecord", "an object or an upload belongs to no bucket") }
-            return LostObject(bucket: bucket, key: ObjectKey(validated: objectKey), kind: kind, size: size)
-        }
-        func isLost(_ part: PartRecord) -> Bool {
-            if case .stored(let id) = part.location { bodies.contains(id) } else { false }
-        }
-
-        var found: [LostObject] = []
-        try writer.scan(KeySchema.objects, from: [], to: end, VersionRecord.decode) { (key, stored) throws(ApplyStop) in
-            let record = stored.record
-            var isAffected = record.bodyID.map { bodies.contains($0) } ?? false
-            if record.flags.contains(.hasManifest) {
-                let manifest = try writer.read(key, in: KeySchema.manifests, ManifestRecord.decode)
-                isAffected = manifest?.record.parts.contains { isLost($0.record) } ?? false
-            }
-            guard isAffected else { return true }
-            guard let position = unsafe KeySchema.versionPosition(in: key.span.bytes) else {
-                throw .damaged("VersionRecord", "its key is malformed")
-            }
-            found.append(try lost(key, .version(record.flags.versionID(at: position)), size: record.size))
-            return true
-        }
-        try writer.scan(KeySchema.uploads, from: [], to: end, UploadRecord.decode) { (key, _) throws(ApplyStop) in
-            guard let upload = unsafe KeySchema.uploadID(in: key.span.bytes) else {
-                throw .damaged("UploadRecord", "its key is malformed")
-            }
-            for part in try loadParts(of: upload, writer) where isLost(part.record) {
-                found.append(try lost(key, .part(upload, number: part.number), size: part.record.size))
-            }
-            return true
-        }
-        return found
     }
 
     private mutating func giveUpVersion(

@@ -55,6 +55,7 @@ extension MetadataStateMachine {
         try makeLive(reservation, length: old.length, &writer)
         try releaseCopy(old.copy, &writer)
         try setMove(nil, of: copy.body, &writer)
+        try unmarkLost(copy.body, &writer)
         if old.isLocal { effects.releasedBodies.append(copy.body) }
         return true
     }

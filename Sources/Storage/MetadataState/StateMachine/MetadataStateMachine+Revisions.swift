@@ -70,7 +70,7 @@ extension MetadataStateMachine {
     }
 
     /// A lease that was running down in the snapshot may have been renewed since, so each gets its whole time to live.
-    private mutating func restartLeases(in transaction: some KeyValueTransaction) throws(MetadataStoreFailure) {
+    mutating func restartLeases(in transaction: some KeyValueTransaction) throws(MetadataStoreFailure) {
         var writer = DigestingTransaction(transaction, digest: digest)
         do throws(ApplyStop) {
             try writer.update(KeySchema.leaseClock) { (clock: inout LeaseClock?) in

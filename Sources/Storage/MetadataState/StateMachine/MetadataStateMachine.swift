@@ -299,6 +299,7 @@ package struct MetadataStateMachine {
         case .trimChanges(let position): try trimChanges(before: position, context, &writer)
         case .setCursor(let request): try setCursor(request, &writer)
         case .abandonBodies(let ids): try abandonBodies(ids, context, &writer, &effects)
+        case .recoverBodies(let ids): try recoverBodies(ids, &writer, &effects)
         case .setBucketLock(let request): try setBucketLock(request, context, &writer, &effects)
         case .setObjectLock(let request): try setObjectLock(request, context, &writer)
         case .setQuota(let request): try setQuota(request, &writer, &effects)

@@ -36,6 +36,8 @@ extension StateChecker {
                 _ = try checker.read(key, in: KeySchema.system, CursorRecord.decode)
             } else if key.starts(with: KeySchema.abandonedPrefix) {
                 _ = try checker.read(key, in: KeySchema.system, AbandonedRecord.decode)
+            } else if key.starts(with: KeySchema.lostPrefix) {
+                try checker.checkLost(key)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
                 !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key),
@@ -58,6 +60,14 @@ extension StateChecker {
         versionKey.appendBigEndian(~entry.position.offset)
         let version = try read(versionKey, in: KeySchema.objects, VersionRecord.decode)
         if version?.flags.contains(.isNull) != true { report.add("system \(Self.hex(key)): it names no null version") }
+    }
+
+    private mutating func checkLost(_ key: [UInt8]) throws(MetadataStoreFailure) {
+        let length = try read(key, in: KeySchema.system, UInt64.decode)
+        let reference = try read(Array(key.dropFirst(KeySchema.lostPrefix.count)), in: KeySchema.bodies, BodyReference.decode)
+        if reference?.isLocal != true || reference?.length != length {
+            report.add("system \(Self.hex(key)): it names no local body")
+        }
     }
 
     private mutating func checkCompleted(_ key: [UInt8]) throws(MetadataStoreFailure) {

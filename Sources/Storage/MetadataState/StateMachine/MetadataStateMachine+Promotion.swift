@@ -1,0 +1,58 @@
+package import BodyIdentity
+package import KeyValueStore
+
+/// The state of a survivor becomes that of a new cluster. The old cluster has gone further, and may still be running.
+extension MetadataStateMachine {
+    /// Entries that a promotion skips, so that it repeats no version id or upload id of a lost write.
+    package static let promotionGap: UInt64 = 1 << 32
+    /// Revisions follow the clock in microseconds, so the new cluster's fencing tokens outrank the old one's for twelve days.
+    private static let revisionGap: UInt64 = 1 << 40
+
+    /// Leaves the cluster, as `leaveCluster` does. The commit must follow, synced.
+    ///
+    /// - Parameters:
+    ///   - milliseconds: the time, UTC.
+    ///   - lacking: the bodies of which this node has no file. They count as lost until a member brings them.
+    /// - Precondition: no batch is in progress.
+    package mutating func promote(
+        as lineage: OutsideID, at milliseconds: UInt64, lacking: [BodyID], in transaction: some KeyValueTransaction
+    ) throws(MetadataStoreFailure) {
+        let (forkIndex, stores) = (appliedIndex, outside?.stores.map(\.name) ?? [])
+        outside?.lineages.leave(for: lineage, at: forkIndex, stores: stores)
+
+        var writer = DigestingTransaction(transaction, digest: digest)
+        do throws(ApplyStop) {
+            try restartReturns(&writer)
+            for id in lacking {
+                let reference = try writer.read(KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)?.record
+                guard let reference, reference.isLocal else { continue }
+                try writer.update(KeySchema.lost(id)) { (length: inout UInt64?) in length = reference.length }
+            }
+        } catch { throw Self.failure(error) }
+        digest = writer.digest
+
+        _ = coordination?.nextRevision(at: milliseconds)
+        coordination?.lastRevision += Self.revisionGap
+        try restartLeases(in: transaction)
+        skip(to: forkIndex + Self.promotionGap)
+        try leaveCluster(in: transaction)
+    }
+
+    @inline(never)
+    func recoverBodies(
+        _ ids: [BodyID], _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        for id in ids {
+            if let length = try unmarkLost(id, &writer) { effects.referencedBodies.append(StoredBody(id: id, length: length)) }
+        }
+        return .done
+    }
+
+    /// - Returns: the body's length, if it was marked.
+    @discardableResult
+    func unmarkLost(_ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> UInt64? {
+        var marked: UInt64?
+        try writer.update(KeySchema.lost(id)) { (length: inout UInt64?) in marked = length.take() }
+        return marked
+    }
+}

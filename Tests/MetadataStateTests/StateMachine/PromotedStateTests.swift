@@ -1,0 +1,86 @@
+import BodyIdentity
+import KeyValueStore
+import MetadataState
+import Testing
+
+@Suite struct PromotedStateTests {
+    private func lost(_ harness: ApplyHarness) throws -> [UInt64] {
+        try harness.reader.lostBodies(after: nil, countMax: 9).map(\.id.sequence)
+    }
+
+    @Test("The old cluster's ids stay below the new one's, even if it runs for another day")
+    func numbers() throws {
+        let now: UInt64 = 1_800_000_000_000
+        var (old, new) = (try ApplyHarness(coordinating: .enabled), try ApplyHarness(coordinating: .enabled))
+        try new.promote(at: now)
+        #expect(new.index == old.index + (1 << 32))
+        try old.make(Sample.put("b", "k"), timestamp: now + 86_400_000)
+        try new.make(Sample.put("b", "k"), timestamp: now)
+        let (before, after) = (try old.versions(of: "k", in: "b")[0], try new.versions(of: "k", in: "b")[0])
+        #expect(after.id != before.id)
+        #expect(after.record.revision > before.record.revision)
+        let lostLease = try old.grant()
+        _ = try new.grant()
+        #expect(try new.refusal(Sample.put("k", lease: lostLease)) == .noSuchLease)
+    }
+
+    @Test("Leases go on, and watchers have to list anew")
+    func followers() throws {
+        var harness = try ApplyHarness(coordinating: .enabled, then: Sample.put("b", "k"))
+        let lease = try harness.grant()
+        let seen = try harness.reader.changes(ListChanges(after: nil), upTo: harness.index)
+        try harness.promote()
+        try harness.make(Sample.put("k", lease: lease), timestamp: 2_000)
+        let (reader, index) = (harness.reader, harness.index)
+        for history in [seen.history, 0] {
+            #expect(throws: MetadataReadError.self) {
+                try reader.changes(ListChanges(after: seen.end, history: history), upTo: index)
+            }
+        }
+        #expect(try harness.changes().count == 1)
+    }
+
+    @Test("A body stays lost until it is recovered or its object is gone")
+    func marks() throws {
+        var harness = try ApplyHarness(.unversioned)
+        for number: UInt64 in 1...4 { try harness.make(Sample.put("b", "k\(number)", Sample.stored(number))) }
+        try harness.promote(lacking: [1, 2, 3, 99].map(Sample.bodyID))
+        #expect(try lost(harness) == [1, 2, 3])
+        try harness.make(.abandonBodies([Sample.bodyID(1)]))
+        #expect(harness.effects.releasedBodies.isEmpty)
+        try harness.make(Sample.delete("b", "k2"))
+        try harness.make(.recoverBodies([1, 1, 2, 4].map(Sample.bodyID)))
+        #expect(harness.effects.referencedBodies == [StoredBody(id: Sample.bodyID(1), length: 200_000)])
+        try harness.promote(lacking: [Sample.bodyID(3)])
+        #expect(try lost(harness) == [3])
+    }
+
+    @Test("Every version and part that needs a lost body is reported", arguments: [false, true])
+    func report(isShared: Bool) throws {
+        var harness = try ApplyHarness(.enabled)
+        try harness.make(Sample.put("b", "a", Sample.stored(1)), timestamp: 5_000)
+        try harness.make(Sample.put("b", "whole", Sample.stored(2)))
+        let (finished, unfinished) = (try harness.begin(), try harness.begin())
+        try harness.make(Sample.part(finished, 1, Sample.stored(3)))
+        try harness.make(Sample.complete(finished, [1]))
+        try harness.make(Sample.part(unfinished, 7, Sample.stored(4)))
+        if isShared { try harness.make(Sample.rename("a", to: "c")) }
+        let objects = try harness.reader.objects(needing: Set([1, 3, 4].map(Sample.bodyID)))
+        #expect(objects.map(\.key.description) == (isShared ? ["a", "c", "k", "k"] : ["a", "k", "k"]))
+        #expect(objects.first?.modifiedMilliseconds == 5_000)
+        #expect(objects.last?.kind == .part(unfinished.uploadID, number: 7))
+    }
+
+    @Test("The lineage forks where the old log ends, and the old cluster's claim is left to the operator")
+    func lineage() throws {
+        var harness = try ApplyHarness(.unversioned)
+        let old = OutsideID(high: 1, low: 1)
+        try harness.make(.outside(.register(store: "far", id: old, lineage: old)))
+        let fork = harness.index
+        try harness.promote()
+        let lineages = try #require(harness.machine.outside?.lineages)
+        let ancestor = try #require(lineages[store: "far"].others.first)
+        #expect(lineages.own != old && ancestor.id == old && ancestor.forkIndex == fork)
+        #expect(ancestor.phase == .adopted && ancestor.finalRound == nil)
+    }
+}
