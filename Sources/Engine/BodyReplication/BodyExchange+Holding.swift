@@ -21,12 +21,8 @@ extension BodyExchange {
     /// A connection that was lost comes back within that.
     static let unreachableMilliseconds: UInt64 = 3_000
 
-    /// Who the members are now.
-    package func members() async -> Configuration {
-        await withCheckedContinuation { caller in
-            loop.execute { [self] in caller.resume(returning: configuration) }
-        }
-    }
+    /// The members that keep bodies.
+    package func members() async -> Configuration { await withPeers { $0.configuration } }
 
     /// Which of the bodies each of these members has; a member answers once it deletes nothing any more until the end of the replacement.
     ///
@@ -75,6 +71,11 @@ extension BodyExchange {
             }
             return keepers.map { configuration.isQuorum(holders: $0) ? $0.map(\.rawValue) : nil }
         }
+    }
+
+    /// Which of at most `BodyMessage.holdsCountMax` bodies a node has, whatever its state. It needs no leader.
+    func files(_ ids: [BodyID], on member: NodeID) async -> [Bool]? {
+        await patientlyAsk(member, ids, .applied(0), until: BootClock.now.adding(milliseconds: settings.readMilliseconds))
     }
 
     /// - Returns: nil: it has not said.

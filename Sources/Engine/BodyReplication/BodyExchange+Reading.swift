@@ -65,37 +65,38 @@ extension BodyExchange {
     ///   - byteCount: up to `BodyMessage.readByteCountMax`; fewer come at the body's end, and the first block alone where no peer
     ///     has all of them undamaged: another peer may have each of the others.
     ///   - preferred: is asked first.
+    ///   - isNearOnly: other sites are not asked.
     /// - Throws: `.missing` if every peer has said that it has no such body; else why none gave it.
     func fetch(
-        _ id: BodyID, at offset: UInt64, byteCount: Int, preferring preferred: NodeID? = nil
+        _ id: BodyID, at offset: UInt64, byteCount: Int, preferring preferred: NodeID? = nil, isNearOnly: Bool = false
     ) async throws(BodyFailure) -> (bytes: BodyBytes, peer: NodeID) {
         var failures: [BodyFailure] = []
-        for peer in await peers(preferring: preferred) {
+        for peer in await sources(preferring: preferred, isNearOnly: isNearOnly) {
             do throws(BodyFailure) {
                 let answer = try await read(id, at: offset, byteCount: byteCount, from: peer)
                 guard answer.isOf(id, offset: offset, byteCount: byteCount) else { throw .damaged }
                 return (answer, peer)
             } catch {
                 failures.append(error)
-                guard error != .missing else { continue }
+                guard error != .missing, error != .busy else { continue }
                 logger.info(
                     "failed to read a body from a peer",
                     metadata: ["node": "\(peer.rawValue)", "body": "\(id)", "reason": "\(error)"])
             }
         }
         if failures.contains(.damaged), byteCount > BodyFormat.blockByteCount {
-            return try await fetch(id, at: offset, byteCount: BodyFormat.blockByteCount, preferring: preferred)
+            return try await fetch(
+                id, at: offset, byteCount: BodyFormat.blockByteCount, preferring: preferred, isNearOnly: isNearOnly)
         }
+        if failures.contains(.busy) { throw .busy }
         throw failures.first { $0 != .missing } ?? (failures.isEmpty ? .unreachable : .missing)
     }
 
     /// In the order in which they are asked.
-    private func peers(preferring preferred: NodeID?) async -> [NodeID] {
-        await withCheckedContinuation { caller in
-            loop.execute { [self] in
-                let peers = configuration.members.filter { $0 != node }.shuffled()
-                caller.resume(returning: peers.asked(first: preferred, last: silentPeers))
-            }
+    private func sources(preferring preferred: NodeID?, isNearOnly: Bool) async -> [NodeID] {
+        await withPeers { [self] peers in
+            var random = SystemRandomNumberGenerator()
+            return peers.sources(isNearOnly: isNearOnly, using: &random).asked(first: preferred, last: silentPeers)
         }
     }
 

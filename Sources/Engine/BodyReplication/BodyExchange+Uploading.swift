@@ -1,7 +1,9 @@
 package import BodyIdentity
+import Engines
 import Logging
 import MetadataState
 import NIOCore
+import ObjectDataStore
 import Raft
 import ReplicaCore
 
@@ -14,18 +16,25 @@ struct OutgoingBody {
     var writer: Writer?
 }
 
-/// Sending: the client's bytes go to all members at once, at the pace of the slowest of a quorum.
+/// Sending: the client's bytes go to all receivers at once, at the pace of the slowest of a quorum.
 extension BodyExchange {
     // MARK: For the writer, from its task
 
     /// Opens the stream of a new body. - Throws: `.unavailable` while there is no cluster.
-    func begin(_ id: BodyID, _ requirement: BodyUpload.Requirement) async throws(EngineError) -> BodyMessage.Stream {
+    func begin(_ id: BodyID, _ requirement: BodyUpload.Requirement, isRepeat: Bool = false) async throws(EngineError)
+        -> BodyMessage.Stream
+    {
         let stream: BodyMessage.Stream? = await withCheckedContinuation { caller in
             loop.execute { [self] in
                 guard !isClosed, !configuration.voters.isEmpty else { return caller.resume(returning: nil) }
                 let stream = nextNumber()
+                let windows = peers.receivers(
+                    of: id, includingAllVoters: isRepeat || requirement == .all, isConnected: isConnected
+                )
+                .filter { laggards[$0.key] == nil || configuration.hasVoter($0.key) }
                 let upload = BodyUpload(
-                    id, by: node, in: configuration, requirement: requirement, settings: settings.upload, at: BootClock.now)
+                    id, by: node, in: configuration, requirement: requirement, settings: settings.upload, windows: windows,
+                    at: BootClock.now)
                 uploads[stream] = OutgoingBody(upload: upload)
                 sendToReceivers(of: stream, .open(stream, id))
                 caller.resume(returning: stream)
@@ -99,6 +108,32 @@ extension BodyExchange {
         }
     }
 
+    /// Sends a body from this node's file. - Returns: the holders, or nil if it has to be sent yet again.
+    func sendFile(of body: StoredBody, _ requirement: BodyUpload.Requirement) async throws(EngineError) -> [NodeID]? {
+        let reader: ObjectDataReader
+        do { reader = try await store.openReader(body) } catch { throw EngineError(error) }
+        let stream = try await begin(body.id, requirement, isRepeat: true)
+        do throws(EngineError) {
+            var offset: UInt64 = 0
+            while offset < body.length {
+                let batch: ByteBuffer
+                do { batch = try await reader.read(at: offset, maxByteCount: ObjectDataWriter.batchByteCount) } catch {
+                    throw EngineError(error)
+                }
+                offset += UInt64(batch.readableBytes)
+                send(batch, on: stream)
+                acceptedHere(stream)
+                guard try await waitOrWithdraw(for: .room, stream) != nil else { return nil }
+            }
+            finish(stream, tableChecksum: reader.tableChecksum)
+            durableHere(stream)
+            return try await waitOrWithdraw(for: .quorum, stream)
+        } catch {
+            loop.execute { [self] in change(stream) { $0.withdraw() } }
+            throw error
+        }
+    }
+
     /// Nothing will refer to the body: all nodes forget what they have taken of it.
     func abort(_ stream: BodyMessage.Stream, _ id: BodyID) {
         loop.execute { [self] in
@@ -131,12 +166,16 @@ extension BodyExchange {
     /// Tells an upload what has happened, and does what comes of it.
     func change(_ stream: BodyMessage.Stream, _ change: (inout BodyUpload) -> Void) {
         guard var outgoing = uploads[stream] else { return }
+        outgoing.upload.concurrentCount = uploads.count
         change(&outgoing.upload)
         let actions = outgoing.upload.takeActions()
         uploads[stream] = outgoing
         for action in actions {
             switch action {
             case .gaveUp(let replica, let failure):
+                if !peers.isNear(replica), !configuration.hasVoter(replica) {
+                    laggards[replica] = BootClock.now.adding(milliseconds: settings.laggardMilliseconds)
+                }
                 logger.info(
                     "failed to send a body to a node",
                     metadata: [

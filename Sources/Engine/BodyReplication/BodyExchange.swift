@@ -7,6 +7,7 @@ package import ObjectDataStore
 package import PeerTransport
 package import Raft
 package import ReplicaCore
+import Synchronization
 
 /// Moves bodies between this node and its peers, over the lane of bodies.
 ///
@@ -27,6 +28,7 @@ package final class BodyExchange: @unchecked Sendable {
     let hold: RestoreHold
     let settings: BodyExchangeSettings
     let logger: Logger
+    let importedByteCount = Atomic<UInt64>(0)
     private let reserve: SpaceReserve
     /// For what may block.
     let threads: NIOThreadPool
@@ -34,7 +36,10 @@ package final class BodyExchange: @unchecked Sendable {
 
     // MARK: Touched on the loop only
     /// Who is to hold what is written from now on; without voters there is no cluster yet.
-    var configuration = Configuration()
+    private(set) var peers: BodyPeers
+    var configuration: Configuration { peers.configuration }
+    /// Learners of other sites that fell behind an upload, and until when they are sent none. What they miss crosses the link twice.
+    var laggards: [NodeID: ClockReading] = [:]
     var uploads: [BodyMessage.Stream: OutgoingBody] = [:]
     var receptions: [BodyReceptionKey: BodyReception] = [:]
     var requests: [UInt64: PendingRequest] = [:]
@@ -64,6 +69,7 @@ package final class BodyExchange: @unchecked Sendable {
         self.settings = settings
         self.logger = logger
         loop = transport.eventLoop
+        peers = BodyPeers(of: node)
     }
 
     // MARK: Start and end
@@ -93,8 +99,18 @@ package final class BodyExchange: @unchecked Sendable {
         }.get()
     }
 
-    package func configure(_ configuration: Configuration) {
-        loop.execute { [self] in self.configuration = configuration }
+    package func configure(_ peers: BodyPeers) {
+        if peers.isReader { ledger.withState { $0.becomeReader() } }
+        loop.execute { [self] in self.peers = peers }
+    }
+
+    var isReader: Bool { ledger.withState { $0.isReader } }
+
+    /// Looks at the peers from a task. The closure runs on the loop.
+    func withPeers<Value: Sendable>(_ look: @escaping @Sendable (BodyPeers) -> Value) async -> Value {
+        await withCheckedContinuation { caller in
+            loop.execute { [self] in caller.resume(returning: look(peers)) }
+        }
     }
 
     /// The peer's process is gone, as far as can be told.
@@ -123,6 +139,7 @@ package final class BodyExchange: @unchecked Sendable {
             request.caller.fail(.unreachable)
         }
         served.removeIdle(at: now)
+        for (learner, end) in laggards where end <= now { laggards[learner] = nil }
         guard now.milliseconds(since: saidStreamsAt) >= settings.streamsMilliseconds else { return }
         saidStreamsAt = now
         sayStreams()
@@ -159,6 +176,7 @@ package final class BodyExchange: @unchecked Sendable {
         }
         let sender = NodeID(peer.node)
         silentPeers.remove(sender)
+        if !peers.isNear(sender) { importedByteCount.add(UInt64(body.readableBytes), ordering: .relaxed) }
         switch message {
         case .open(let stream, let id):
             open(BodyReceptionKey(sender: sender, incarnation: peer.incarnation, stream: stream), id)
@@ -207,6 +225,8 @@ package struct BodyExchangeSettings: Sendable {
     package var streamsMilliseconds: UInt64 = 5_000
     /// A reception that its sender has not named for so long is given up.
     package var receptionMilliseconds: UInt64 = 30_000
+    /// For so long a learner of another site fetches its bodies itself after it has fallen behind an upload.
+    package var laggardMilliseconds: UInt64 = 10_000
     /// Receptions of one peer at a time.
     package var receptionCountMax = 1_024
     /// Reads of peers that are served at a time.

@@ -87,7 +87,9 @@ extension BodyKeeper {
         }
         let isHeld = try await store.isHolding()
         let wasReplaced = try await store.wasReplaced(upTo: index)
-        let isExpected = isRestoring || wasReplaced || passes.replacementCount != ledger.replacementCount
+        var hasChangedClusters = false
+        if index > 0 { hasChangedClusters = try await store.setAside(orphans) }
+        let isExpected = isRestoring || wasReplaced || hasChangedClusters || passes.replacementCount != ledger.replacementCount
         var history = passes.history ?? OrphanHistory()
         if passes.history == nil, !isHeld { history = OrphanHistory(explained: try await store.loadExplained()) }
         let unexplainedCount = history.found(orphans, isExpected: isExpected, isHeld: isHeld)
@@ -101,6 +103,6 @@ extension BodyKeeper {
             passes.saved = try await store.saveExplained(explained, upTo: index) ? explained : nil
         }
         // Orphans that are held back are kept as they are during a restore: their grace time runs, and none is abandoned.
-        return .orphans(orphans, isRestoring: isRestoring || !isAllowed)
+        return .orphans(orphans, isRestoring: isRestoring || !isAllowed || index == 0)
     }
 }

@@ -42,7 +42,7 @@ extension BodyKeeper {
         var pacer = Self.pacer(for: position.totalByteCount, in: period)
         var savedAt = BootClock.now
         var originEnd: BodyID?
-        while case let batch = try await references(after: position.last).bodies, !batch.isEmpty {
+        while !exchange.isReader, case let batch = try await references(after: position.last).bodies, !batch.isEmpty {
             for body in batch {
                 if originEnd?.origin != body.id.origin { originEnd = try await lastReference(from: body.id) }
                 // Newer bodies wait for the next round, or a busy origin would keep the scrub from reaching the others.

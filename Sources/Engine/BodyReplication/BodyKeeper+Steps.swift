@@ -3,7 +3,6 @@ import Engines
 import KeyValueStore
 import Logging
 import MetadataState
-import NIOCore
 import ObjectDataStore
 import Raft
 import ReplicaCore
@@ -33,6 +32,12 @@ extension BodyKeeper {
             case .findFiles(let bodies):
                 let present = try await store.contains(bodies.map(\.id))
                 return .missing(zip(bodies, present).filter { !$0.1 }.map(\.0))
+            case .findReferences(let ids, .fetch):
+                // A damaged file of a lost body may have been listed as missing.
+                let areLost = try await reading { view in
+                    try ids.map { try MetadataReader(view.snapshot, tier: .all).isLost($0) }
+                }
+                return .lengths(zip(areLost, try await lengths(of: ids)).map { $0 ? nil : $1 })
             case .findReferences(let ids, _): return .lengths(try await lengths(of: ids))
             case .delete(let ids): lifetimes.release(ids)
             case .verify(let body):
@@ -49,10 +54,10 @@ extension BodyKeeper {
                 return .references(bodies, index)
             case .listOrphans(let isFirst): return try await listOrphans(isFirst: isFirst, &passes)
             case .abandon(let ids):
-                guard await abandon(ids) else { return .failed }
+                guard await commit(.abandonBodies(ids)) else { return .failed }
                 counts.withLock { $0.abandonedBodies += UInt64(ids.count) }
                 logger.info("deleting the bodies of uploads that never completed", metadata: ["count": "\(ids.count)"])
-            case .fetch(let bodies): return await hasSpace() ? .stored(fetch(bodies)) : .noSpace
+            case .fetch(let bodies): return await fetch(bodies)
             }
             return .done
         } catch {
@@ -63,19 +68,24 @@ extension BodyKeeper {
         }
     }
 
-    private static func isStop(_ error: any Error) -> Bool {
+    static func isStop(_ error: any Error) -> Bool {
         if case ObjectDataStoreError.closed = error { true } else { error is CancellationError }
     }
 
     // MARK: References and files
 
-    /// The next local bodies that the newest view refers to, in the order of their ids, and an entry that it shows.
+    /// The next local bodies that the newest view refers to, in the order of their ids, and an entry that it shows. Lost ones are
+    /// left out.
     func references(after last: BodyID?) async throws -> (bodies: [StoredBody], index: LogIndex) {
         var (cursor, index) = (last, UInt64.max)
         while true {
-            let (page, applied) = try await reading { [cursor] view in
+            let (page, applied) = try await reading { [cursor] view -> ((bodies: [StoredBody], next: BodyID?), UInt64) in
                 let reader = MetadataReader(view.snapshot, tier: .all)
-                return (try reader.localBodies(after: cursor, recordCountMax: Self.batchCount), view.applied.index)
+                var page = try reader.localBodies(after: cursor, recordCountMax: Self.batchCount)
+                if try !reader.lostBodies(after: cursor, countMax: 1).isEmpty {
+                    try page.bodies.removeAll { try reader.isLost($0.id) }
+                }
+                return (page, view.applied.index)
             }
             (cursor, index) = (page.next, min(index, applied))
             if !page.bodies.isEmpty || cursor == nil { return (page.bodies, LogIndex(index)) }
@@ -115,75 +125,5 @@ extension BodyKeeper {
         let result: Result<Value, any Error>? = await threads.runBlocking { Result { try read(try publication.view()) } }
         guard let result else { throw CancellationError() }
         return try result.get()
-    }
-
-    // MARK: Fetching
-
-    /// - Returns: those that are durable now.
-    private func fetch(_ bodies: [StoredBody]) async -> [BodyID] {
-        let byteCount = bodies.reduce(1) { $0 + Double($1.length) }
-        return await withTaskGroup(of: BodyID?.self) { group in
-            for body in bodies {
-                // Shares by length, so that all end together.
-                let rate = settings.repairBytesPerSecond.map { UInt64(Double($0) * Double(body.length) / byteCount) + 1 }
-                group.addTask { [self] in
-                    do {
-                        try await fetch(body, bytesPerSecond: rate)
-                        return body.id
-                    } catch {
-                        // What was released meanwhile no node has.
-                        if !Self.isStop(error), ledger.withState({ $0.missing[body.id] != nil }) {
-                            logger.warning("failed to fetch a body", metadata: ["body": "\(body.id)", "error": "\(error)"])
-                        }
-                        return nil
-                    }
-                }
-            }
-            var stored: [BodyID] = []
-            for await case let id? in group { stored.append(id) }
-            return stored
-        }
-    }
-
-    private func fetch(_ body: StoredBody, bytesPerSecond: UInt64?) async throws {
-        var pacer = Pacer(bytesPerSecond: bytesPerSecond)
-        let writer = try await store.makeWriter(for: body.id)
-        do {
-            var (offset, tableChecksum, peer): (UInt64, UInt32, NodeID?) = (0, 0, nil)
-            repeat {
-                try Task.checkCancellation()
-                let count = Int(min(UInt64(BodyMessage.readByteCountMax), body.length - offset))
-                let (answer, from) = try await exchange.fetch(body.id, at: offset, byteCount: count, preferring: peer)
-                guard answer.length == body.length, offset == 0 || answer.tableChecksum == tableChecksum else {
-                    throw BodyFailure.damaged
-                }
-                (tableChecksum, peer) = (answer.tableChecksum, from)
-                offset += UInt64(answer.bytes.readableBytes)
-                try await writer.write(answer.bytes)
-                try await pacer.spend(answer.bytes.readableBytes)
-            } while offset < body.length
-            _ = try await writer.finish(expectingTableChecksum: tableChecksum)
-        } catch {
-            await writer.abort()
-            throw error
-        }
-        counts.withLock { counts in
-            counts.repairedBodies += 1
-            counts.repairedBytes += body.length
-        }
-    }
-
-    private func hasSpace() async -> Bool {
-        var failure: EngineError?
-        do throws(EngineError) { try await exchange.checkSpace() } catch { failure = error }
-        let isNew = lacksSpace.withLock { lacksSpace in
-            defer { lacksSpace = failure != nil }
-            return !lacksSpace
-        }
-        guard let failure else { return true }
-        if isNew {
-            logger.warning("this node is missing bodies and has no space for them", metadata: ["error": "\(failure)"])
-        }
-        return false
     }
 }

@@ -28,12 +28,13 @@ package final class BodyKeeper: BodyFallback {
     /// Said once for each time that it is so.
     let lacksSpace = Mutex(false)
     /// Puts an operation into the log. - Returns: whether it was applied.
-    let abandon: @Sendable ([BodyID]) async -> Bool
+    let commit: @Sendable (MetadataChange) async -> Bool
+    let lostCount = Atomic(0)
     private let work = Mutex<(tasks: [Task<Void, Never>], timer: RepeatedTask)?>(nil)
 
     package init(
         _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
-        onReport: @escaping @Sendable (BodyReport) -> Void, abandon: @escaping @Sendable ([BodyID]) async -> Bool
+        onReport: @escaping @Sendable (BodyReport) -> Void, commit: @escaping @Sendable (MetadataChange) async -> Bool
     ) {
         self.exchange = exchange
         ledger = exchange.ledger
@@ -44,12 +45,12 @@ package final class BodyKeeper: BodyFallback {
         self.settings = settings
         logger = exchange.logger
         self.onReport = onReport
-        self.abandon = abandon
+        self.commit = commit
         exchange.follow(publication)
     }
 
     package func start(on loop: any EventLoop) {
-        let tasks = [Task { await keep() }, Task { await scrub() }]
+        let tasks = [Task { await keep() }, Task { await scrub() }, Task { await recoverLost() }]
         let timer = loop.scheduleRepeatedTask(
             initialDelay: .milliseconds(settings.tickMilliseconds), delay: .milliseconds(settings.tickMilliseconds)
         ) { [ledger] _ in ledger.wakeUp() }
@@ -77,6 +78,8 @@ package final class BodyKeeper: BodyFallback {
         }
         return BodyKeeperStatus(
             missingCount: missingCount, missingByteCount: missingByteCount, orphanCount: orphanCount,
+            lostCount: lostCount.load(ordering: .relaxed),
+            importedByteCount: exchange.importedByteCount.load(ordering: .relaxed),
             counts: counts.withLock { $0 }, scrub: scrubProgress.withLock { $0 })
     }
 
@@ -85,6 +88,14 @@ package final class BodyKeeper: BodyFallback {
     package func read(
         _ body: StoredBody, at offset: UInt64, maxByteCount: Int, after error: ObjectDataStoreError
     ) async throws(EngineError) -> ByteBuffer {
+        if await isLost(body.id) {
+            // A member may have brought it already. Until that is in the log, it must not count as missing here.
+            do throws(BodyStoreError) {
+                return try await PeerBodyReader(self).read(body, at: offset, maxByteCount: maxByteCount)
+            } catch let failure {
+                throw failure.reported
+            }
+        }
         let start = offset / UInt64(BodyFormat.blockByteCount) * UInt64(BodyFormat.blockByteCount)
         var count = Int(min(UInt64(BodyMessage.readByteCountMax), body.length - start))
         let damagedBlock: UInt64? = if case .damaged(_, let block, _) = error { block } else { nil }
@@ -110,7 +121,7 @@ package final class BodyKeeper: BodyFallback {
         } catch let failure {
             refetch(isUrgent: false)
             // A reader's view may be older than the deletion on every other node.
-            if case .missing = error, failure == .missing || failure == .unreachable {
+            if case .missing = error, failure == .missing || failure == .unreachable || failure == .busy {
                 throw EngineError(.unavailable, "no node currently has the body \(body.id)")
             }
             throw EngineError(error)
@@ -212,6 +223,10 @@ package struct BodyKeeperStatus: Sendable {
     package var missingByteCount: UInt64
     /// Files without a reference when the last pass looked.
     package var orphanCount: Int
+    /// Bodies that a promotion has marked as lost. They do not count as missing.
+    package var lostCount = 0
+    /// Received from other sites on the lane of bodies since the start.
+    package var importedByteCount: UInt64 = 0
     package var counts: BodyCounts
     /// Nil before the first round.
     package var scrub: Scrub?
@@ -221,6 +236,8 @@ package struct BodyKeeperStatus: Sendable {
 package struct BodyKeeperSettings: Sendable {
     package var tickMilliseconds: Int64 = 200
     package var ledger = BodyLedgerSettings()
+    /// Between two looks at the lost bodies, while there are few.
+    package var recoveryMilliseconds = 500
     /// Bytes fetched in a second, at most; nil: as many as come.
     package var repairBytesPerSecond: UInt64? = 64 << 20
     /// In which every block is verified once; nil: never.
@@ -239,11 +256,15 @@ struct Pacer {
 
     /// Returns when so many more bytes are within the rate. - Throws: `CancellationError`.
     mutating func spend(_ byteCount: Int) async throws {
-        guard let bytesPerSecond, bytesPerSecond > 0 else { return }
+        if let pause = pause(after: byteCount) { try await Task.sleep(for: pause) }
+    }
+
+    mutating func pause(after byteCount: Int) -> Duration? {
+        guard let bytesPerSecond, bytesPerSecond > 0 else { return nil }
         spent += UInt64(byteCount)
         let due = spent.multipliedFullWidth(by: 1000)
         let dueMilliseconds = due.high >= bytesPerSecond ? .max : bytesPerSecond.dividingFullWidth(due).quotient
         let elapsed = BootClock.now.milliseconds(since: begin)
-        if dueMilliseconds > elapsed { try await Task.sleep(for: .milliseconds(dueMilliseconds - elapsed)) }
+        return dueMilliseconds > elapsed ? .milliseconds(dueMilliseconds - elapsed) : nil
     }
 }

@@ -20,6 +20,7 @@ package final class ReplicatedBodyStore: BodyStore {
 
     package var lifetimes: BodyLifetimes { keeper.lifetimes }
     package var heldCount: Int { keeper.store.heldCount }
+    package var keepsFiles: Bool { !keeper.exchange.isReader }
 
     package func makeBodyID() -> BodyID { keeper.store.makeID() }
 
@@ -48,7 +49,8 @@ package final class ReplicatedBodyStore: BodyStore {
     }
 
     package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
-        FileBodyReader(keeper.store, fallback: keeper, for: purpose)
+        guard keepsFiles else { return PeerBodyReader(keeper) }
+        return FileBodyReader(keeper.store, fallback: keeper, for: purpose)
     }
 
     package func discard(_ ids: [BodyID]) async {

@@ -109,27 +109,6 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         return nil
     }
 
-    /// - Returns: the holders, or nil if the body has to be sent yet again.
-    private func resend(_ body: StoredBody, tableChecksum: UInt32) async throws(EngineError) -> [NodeID]? {
-        let reader: ObjectDataReader
-        do { reader = try await exchange.store.openReader(body) } catch { throw EngineError(error) }
-        let stream = try await exchange.begin(body.id, requirement)
-        var offset: UInt64 = 0
-        while offset < body.length {
-            let batch: ByteBuffer
-            do { batch = try await reader.read(at: offset, maxByteCount: ObjectDataWriter.batchByteCount) } catch {
-                throw EngineError(error)
-            }
-            offset += UInt64(batch.readableBytes)
-            exchange.send(batch, on: stream)
-            exchange.acceptedHere(stream)
-            guard try await exchange.waitOrWithdraw(for: .room, stream) != nil else { return nil }
-        }
-        exchange.finish(stream, tableChecksum: tableChecksum)
-        exchange.durableHere(stream)
-        return try await exchange.waitOrWithdraw(for: .quorum, stream)
-    }
-
     /// The others go on without this node's disk, if they are enough.
     private func localFailed(_ error: EngineError) async {
         state.withLock { $0.localFailure = error }
@@ -154,10 +133,12 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         }
         let body = StoredBody(id: local.id, length: length)
         var holders = try await wait(for: .quorum)
-        for _ in 0..<Self.resendCountMax where holders == nil { holders = try await resend(body, tableChecksum: tableChecksum) }
+        for _ in 0..<Self.resendCountMax where holders == nil { holders = try await exchange.sendFile(of: body, requirement) }
         guard let holders else {
             throw EngineError(.unavailable, "the connections to other nodes keep breaking while the body is sent")
         }
+        // A reader needed its file only to send it again.
+        if exchange.isReader { await exchange.store.delete([local.id]) }
         onFinish(local.id, holders)
         state.withLock { $0.hasEnded = true }
         return body

@@ -121,11 +121,36 @@ import Testing
     @Test("More and more bodies are fetched at once, and fewer after one of them has failed")
     func concurrentFetches() {
         var node = Node(missingCountMax: 1_000)
-        node.unavailable = [Self.id(150)]
-        node.refer(to: 1...165)
+        node.unavailable = [Self.id(550)]
+        node.refer(to: 1...581)
         let counts = node.run(at: 0).map { step in if case .fetch(let bodies) = step { bodies.count } else { 0 } }
-        #expect(counts == Array(1...16) + [16, 8, 5])
-        #expect(Array(node.ledger.missing.keys) == [Self.id(150)])
+        #expect(counts == Array(1...32) + [32, 16, 5])
+        #expect(Array(node.ledger.missing.keys) == [Self.id(550)])
+    }
+
+    @Test("A body is expected from the own site for a while, which does not slow the other fetches")
+    func imports() {
+        var node = Node()
+        node.unavailable = [Self.id(2)]
+        node.refer(to: 1...6)
+        node.meanwhile = { node, _ in _ = node.ledger.awaitsImport(of: Self.id(2), at: Self.at(0)) }
+        let counts = node.run(at: 0).map { step in if case .fetch(let bodies) = step { bodies.count } else { 0 } }
+        #expect(counts == [1, 2, 3])
+        let waits = [9_999, 10_000].map { node.ledger.awaitsImport(of: Self.id(2), at: Self.at($0)) }
+        #expect(waits == [true, false])
+    }
+
+    @Test("A reader fetches nothing and misses nothing, but still gives up its orphans")
+    func reader() {
+        var node = Node()
+        node.files = [Self.id(99)]
+        node.refer(to: 1...30)
+        node.ledger.becomeReader()
+        node.refer(to: 31...60)
+        node.ledger.addDamaged(Self.body(1), isUrgent: true)
+        let steps = node.run(at: 0) + node.run(at: 2_000)
+        #expect(steps == [.abandon([Self.id(99)])])
+        #expect(node.reports.last == BodyReport(missingCount: 0, missingByteCount: 0, index: LogIndex(60)))
     }
 
     @Test("A full disk is no failure of a body's")

@@ -11,7 +11,7 @@ import Testing
 
     /// Of node 1.
     static func upload(
-        _ configuration: Configuration = three, _ requirement: BodyUpload.Requirement = .majority
+        _ configuration: Configuration = three, _ requirement: BodyUpload.Requirement = .majority, windows: [NodeID: Int]? = nil
     ) -> BodyUpload {
         var settings = BodyUploadSettings()
         settings.windowByteCount = 100
@@ -19,7 +19,7 @@ import Testing
         settings.stallMilliseconds = 1_000
         return BodyUpload(
             BodyID(origin: 1, sequence: 1), by: NodeID(1), in: configuration, requirement: requirement, settings: settings,
-            at: at(0))
+            windows: windows, at: at(0))
     }
 
     static func gaveUp(_ nodes: UInt64..., because failure: BodyFailure? = nil) -> [BodyUpload.Action] {
@@ -152,6 +152,31 @@ import Testing
         upload.tick(after: 60, at: Self.at(3))
         actions = upload.takeActions()
         #expect(actions.isEmpty)
+    }
+
+    @Test("A write never waits for a learner")
+    func learner() {
+        var upload = Self.upload()
+        upload.send(byteCount: 100, at: Self.at(0))
+        for node: UInt64 in 1...3 { upload.accepted(100, by: NodeID(node), at: Self.at(0)) }
+        upload.wait(for: .room)
+        let actions = upload.takeActions()
+        #expect(actions == Self.gaveUp(4) + [Self.held()])
+    }
+
+    @Test("A distant voter has several windows, unless many uploads share them", arguments: [1, 8, 9])
+    func windows(concurrentCount: Int) {
+        var upload = Self.upload(windows: [NodeID(1): 1, NodeID(2): 4])
+        upload.concurrentCount = concurrentCount
+        #expect(upload.receivers == [NodeID(2)])
+        upload.send(byteCount: 399, at: Self.at(0))
+        upload.accepted(399, by: NodeID(1), at: Self.at(0))
+        upload.wait(for: .room)
+        let actions = upload.takeActions()
+        #expect(actions == (concurrentCount <= 8 ? [Self.held()] : []))
+        // The voter that was left out can take its place.
+        upload.failed(on: NodeID(2), .noSpace)
+        #expect(upload.chanceOfResending { _ in true } == .won)
     }
 
     @Test("Who takes nothing of what it has is given up; who has taken all is not")

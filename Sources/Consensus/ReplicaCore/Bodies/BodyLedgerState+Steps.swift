@@ -61,8 +61,8 @@ extension BodyLedgerState {
         static let retryMillisecondsMax: UInt64 = 60_000
         /// While many bodies are fetched their number is told so often.
         static let reportMilliseconds: UInt64 = 500
-        /// Bodies in one fetch: enough to compete with busy clients, and a quarter of the reads that a peer serves at once.
-        static let fetchCountMax = 16
+        /// Bodies in one fetch: enough for a distant site, and half of the reads that a peer serves at once.
+        static let fetchCountMax = 32
         /// A fetch of this size takes no further body, because the other duties wait for it.
         static let fetchByteCountMax: UInt64 = 64 << 20
 
@@ -156,10 +156,12 @@ extension BodyLedgerState {
     }
 
     private mutating func fetched(_ stored: [BodyID], of bodies: [StoredBody], at now: ClockReading) {
+        // A body that has not reached this site yet says nothing about the link.
+        let isSuccess = bodies.allSatisfy { stored.contains($0.id) || now < (missing[$0.id]?.importDeadline ?? .zero) }
         for body in bodies {
             if stored.contains(body.id) { removeMissing(body.id) } else { fetchFailed(body.id, at: now) }
         }
-        let count = stored.count == bodies.count ? upkeep.fetchCount + 1 : upkeep.fetchCount / 2
+        let count = isSuccess ? upkeep.fetchCount + 1 : upkeep.fetchCount / 2
         upkeep.fetchCount = min(max(1, count), Upkeep.fetchCountMax)
         // The last reference may have gone while they came.
         if !stored.isEmpty { upkeep.planned = [.findReferences(stored, .deletion)] }
@@ -178,7 +180,8 @@ extension BodyLedgerState {
             for body in bodies { addMissing(body, isUrgent: true) }
             checkForLoss(among: bodies)
         case (.findReferences(let ids, .loss), .lengths(let lengths)): confirmLoss(of: ids, lengths: lengths)
-        case (.listReferences(let last), .references(let bodies, let index)):
+        case (.listReferences(let last), .references(let listed, let index)):
+            let bodies = isReader ? [] : listed
             if !bodies.isEmpty { upkeep.planned = [.findFiles(bodies)] }
             guard upkeep.duty == .pass else { return refillListed(bodies) }
             if last == nil { upkeep.pass?.index = index }

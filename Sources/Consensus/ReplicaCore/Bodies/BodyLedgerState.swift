@@ -24,11 +24,15 @@ package struct BodyLedgerState: Sendable {
         /// Fetches that have failed.
         package var failureCount = 0
         package var notBefore = ClockReading.zero
+        /// Until then it is expected from this node's own site.
+        var importDeadline: ClockReading?
     }
 
     package static let orphanCountMax = 100_000
 
     let settings: BodyLedgerSettings
+    /// A reader keeps no bodies, so it misses none. It still finds its orphans.
+    package private(set) var isReader = false
     /// Bodies that are referenced, and that this node does not have, or not whole.
     package private(set) var missing: [BodyID: MissingBody] = [:]
     private var listedByteCount: UInt64 = 0
@@ -85,6 +89,8 @@ package struct BodyLedgerState: Sendable {
             receptions[body.id]?.isReleased = false
             if receptions[body.id] != nil {
                 receptions[body.id]?.referenced = body.length
+            } else if isReader {
+                continue
             } else if unchecked.count < settings.missingCountMax {
                 unchecked.append(body)
             } else {
@@ -105,6 +111,12 @@ package struct BodyLedgerState: Sendable {
             let gone = Set(ids)
             unchecked.removeAll { gone.contains($0.id) }
         }
+    }
+
+    package mutating func becomeReader() {
+        guard !isReader else { return }
+        isReader = true
+        stateReplaced()
     }
 
     /// The state was replaced.
@@ -146,6 +158,7 @@ package struct BodyLedgerState: Sendable {
     }
 
     private mutating func list(_ body: StoredBody, isUrgent: Bool) {
+        guard !isReader else { return }
         missing[body.id] = MissingBody(length: body.length, isUrgent: isUrgent)
         listedByteCount += body.length
         if isUrgent { urgentTurns.append(body.id) }
@@ -213,6 +226,15 @@ package struct BodyLedgerState: Sendable {
         return body.notBefore <= now && receptions[id] == nil
     }
 
+    /// For a body that another node is to bring into this site. - Returns: false once that has taken too long.
+    package mutating func awaitsImport(of id: BodyID, at now: ClockReading) -> Bool {
+        guard let body = missing[id] else { return false }
+        // The importer gets a second for every 4 MB.
+        let deadline = body.importDeadline ?? now.adding(milliseconds: settings.importMilliseconds + body.length / 4_000)
+        missing[id]?.importDeadline = deadline
+        return now < deadline
+    }
+
     mutating func fetchFailed(_ id: BodyID, at now: ClockReading) {
         guard var body = missing[id] else { return }
         let delay = min(Upkeep.retryMillisecondsMin << UInt64(min(body.failureCount, 16)), Upkeep.retryMillisecondsMax)
@@ -272,6 +294,8 @@ package struct BodyLedgerSettings: Sendable {
     package var missingCountMax = 100_000
     /// For so long an orphaned file is kept: its upload may not be over.
     package var graceMilliseconds: UInt64 = 3_600_000
+    /// For so long a small body is expected from this node's own site, before it is fetched from another.
+    package var importMilliseconds: UInt64 = 10_000
     /// Bodies that one entry abandons.
     package var abandonCountMax = MetadataOperation.batchCountMax
 

@@ -10,8 +10,9 @@ package import Raft
 ///                       └───────────────► failed           no quorum left: the upload has failed
 /// ```
 ///
-/// A write waits for the slowest of a quorum, never for the others. A replica that falls too far behind is given up, and repairs itself
-/// later. The node that receives the client's bytes is a replica like the others: the upload goes on if its own disk fails.
+/// A write waits for the slowest of a quorum, briefly for other voters, and never for learners. A replica that falls too far behind is
+/// given up, and repairs itself later. The node that receives the client's bytes is a replica like the others: the upload goes on if its
+/// own disk fails.
 package struct BodyUpload: Sendable {
     package enum Requirement: Sendable, Hashable {
         case majority
@@ -35,6 +36,7 @@ package struct BodyUpload: Sendable {
         /// When it last took something, or was given something after it had taken all.
         fileprivate var movedAt: ClockReading
         fileprivate var hasStalled = false
+        fileprivate var windowCount = 1
     }
 
     /// What the writer of the client's bytes waits for.
@@ -70,6 +72,8 @@ package struct BodyUpload: Sendable {
     /// Bytes given to the replicas.
     package private(set) var sent: UInt64 = 0
     package private(set) var isFinishing = false
+    /// The node's uploads in progress, this one included.
+    package var concurrentCount = 1
     private var waiting: Condition?
     /// The writer knows that a quorum holds it.
     private var isTold = false
@@ -77,10 +81,12 @@ package struct BodyUpload: Sendable {
     private var patience: UInt64
     private var actions: [Action] = []
 
-    /// - Parameter configuration: with a voter at least.
+    /// - Parameters:
+    ///   - configuration: with a voter at least.
+    ///   - windows: from `BodyPeers.receivers`. Nil gives every member one.
     package init(
         _ id: BodyID, by node: NodeID, in configuration: Configuration, requirement: Requirement,
-        settings: BodyUploadSettings, at now: ClockReading
+        settings: BodyUploadSettings, windows: [NodeID: Int]? = nil, at now: ClockReading
     ) {
         self.id = id
         self.node = node
@@ -88,7 +94,12 @@ package struct BodyUpload: Sendable {
         self.requirement = requirement
         self.settings = settings
         patience = settings.patienceMilliseconds
-        replicas = configuration.members.map { Replica(node: $0, movedAt: now) }
+        replicas = configuration.members.compactMap { member -> Replica? in
+            guard let windows else { return Replica(node: member, movedAt: now) }
+            if let count = windows[member] { return Replica(node: member, movedAt: now, windowCount: count) }
+            // A voter that is left out still counts in `chanceOfResending`.
+            return configuration.hasVoter(member) ? Replica(node: member, phase: .failed(.unreachable), movedAt: now) : nil
+        }
     }
 
     /// What has come of all that happened since the last call.
@@ -213,8 +224,10 @@ package struct BodyUpload: Sendable {
         case .pending:
             // The next bytes may be sent when a quorum has room, and the others have, or were waited for long enough.
             guard waiting == .room, hasRoom else { break }
-            if patience == 0 { giveUp(replicas.filter { !hasRoom($0) }.map(\.node), nil) }
-            if replicas.allSatisfy({ $0.phase != .receiving || hasRoom($0) }) { resume(.success([])) }
+            let behind = replicas.filter { $0.phase == .receiving && !hasRoom($0) }.map(\.node)
+            if patience > 0, behind.contains(where: { configuration.hasVoter($0) }) { break }
+            giveUp(behind, nil)
+            resume(.success([]))
         }
         // The others may still get there; when all have, nothing is left to do.
         if isTold, !replicas.contains(where: { $0.phase == .receiving }) { actions.append(.end) }
@@ -245,7 +258,10 @@ package struct BodyUpload: Sendable {
     /// Whether a quorum has room for more.
     private var hasRoom: Bool { vote { $0.phase.failure != nil ? false : hasRoom($0) ? true : nil } == .won }
 
-    private func hasRoom(_ replica: Replica) -> Bool { sent - replica.accepted < UInt64(settings.windowByteCount) }
+    private func hasRoom(_ replica: Replica) -> Bool {
+        let count = min(replica.windowCount, max(1, settings.sharedWindowCount / concurrentCount))
+        return sent - replica.accepted < UInt64(count * settings.windowByteCount)
+    }
 
     /// What the writer is told when no quorum is left.
     private var error: EngineError {
@@ -260,9 +276,11 @@ package struct BodyUpload: Sendable {
 
 /// How far replicas may fall behind.
 package struct BodyUploadSettings: Sendable, Hashable {
-    /// Bytes given to a replica that its store has not taken.
+    /// Bytes given to a replica that its store has not taken. A distant one gets several windows.
     package var windowByteCount = 1 << 20
-    /// For so long all writes of an upload together wait for replicas that a quorum does not need.
+    /// Concurrent uploads share this many, but each has at least one. It is a third of what the transport queues for a peer.
+    package var sharedWindowCount = 32
+    /// For so long all writes of an upload together wait for voters that a quorum does not need.
     package var patienceMilliseconds: UInt64 = 500
     /// A replica that takes nothing for so long has failed.
     package var stallMilliseconds: UInt64 = 10_000

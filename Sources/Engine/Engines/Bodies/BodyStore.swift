@@ -12,6 +12,8 @@ package protocol BodyStore: AnyObject, Sendable {
     var lifetimes: BodyLifetimes { get }
     /// The number of orphaned bodies that are kept until an operator allows their deletion.
     var heldCount: Int { get }
+    /// False on a reader, which gets every body from other nodes.
+    var keepsFiles: Bool { get }
 
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter
     /// The caller keeps the bodies that it reads from being deleted, through `lifetimes`.
@@ -33,6 +35,10 @@ package protocol BodyStore: AnyObject, Sendable {
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?]
     /// Deletes the files of a move back that was overtaken, unless the state needs them.
     func abandonReturn(of ids: [BodyID])
+}
+
+extension BodyStore {
+    package var keepsFiles: Bool { true }
 }
 
 package enum BodyReadPurpose: Sendable {

@@ -12,6 +12,10 @@ package final class OutsideBodyStore: BodyStore {
     private let publication: EnginePublication
     private let stores: [WatchedStore]
     private let cache: SegmentCache?
+    /// The cache is used only by a node that has outside stores, or that learns that it is a reader.
+    private let isCacheDormant = Mutex(true)
+    /// For a reader's requests to the members.
+    private let peerReads = MemoryAllowance(byteCountMax: 32 << 20)
     private let owner = Mutex<Owner>(Owner())
     private let tasks = Mutex<[Task<Void, Never>]>([])
 
@@ -25,7 +29,7 @@ package final class OutsideBodyStore: BodyStore {
         stores = settings.stores.map {
             WatchedStore($0, uploadByteCount: settings.memoryByteCount / settings.stores.count, logger: logger)
         }
-        cache = (settings.stores.isEmpty ? nil : settings.cachePath).map {
+        cache = settings.cachePath.map {
             SegmentCache(
                 path: $0, byteCountMax: settings.cacheByteCount, reservedByteCount: reservedByteCount, fileSystem, logger)
         }
@@ -34,17 +38,23 @@ package final class OutsideBodyStore: BodyStore {
     /// Opens the cache and starts the probes. `close` must follow.
     package func start(in engine: any AnyObject & CoordinatedEngine) {
         owner.withLock { $0.engine = engine }
-        cache?.start()
-        if let cache {
-            repeatedly {
-                await cache.trim()
-                return .milliseconds(250)
-            }
-        }
+        if !stores.isEmpty { startCache() }
         for store in stores {
             // A failing store is probed more often, unless each probe is a large upload.
             repeatedly { [self] in
                 await probe(store.name) == nil || store.refusedByteCount > 1 << 20 ? .seconds(10) : .seconds(2)
+            }
+        }
+    }
+
+    private func startCache() {
+        guard let cache else { return }
+        isCacheDormant.withLock { isDormant in
+            guard exchange(&isDormant, with: false) else { return }
+            cache.start()
+            repeatedly {
+                await cache.trim()
+                return .milliseconds(250)
             }
         }
     }
@@ -56,6 +66,7 @@ package final class OutsideBodyStore: BodyStore {
     }
 
     package func close() async {
+        isCacheDormant.withLock { $0 = false }
         let running = tasks.withLock { exchange(&$0, with: []) }
         for task in running { task.cancel() }
         await cache?.close()
@@ -124,14 +135,18 @@ package final class OutsideBodyStore: BodyStore {
     package var figures: OutsideFigures {
         var figures = OutsideFigures(stores: stores.map(\.figures), unconfiguredStores: missingStores())
         figures.bufferedByteCount = stores.reduce(0) { $0 + $1.uploads.byteCount }
-        cache?.report(to: &figures)
+        if !isCacheDormant.withLock({ $0 }) { cache?.report(to: &figures) }
         return figures
     }
 
     // MARK: Reading
 
     package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
-        let files = local.makeReader(for: purpose)
+        var files = local.makeReader(for: purpose)
+        if purpose == .request, !keepsFiles {
+            startCache()
+            files = CachingReader(files, cache: cache, memory: peerReads)
+        }
         if stores.isEmpty, (try? publication.view())?.outside == nil { return files }
         return PlacedReader(self, files: files, cache: purpose == .request ? cache : nil)
     }
@@ -158,6 +173,7 @@ package final class OutsideBodyStore: BodyStore {
 
     package var lifetimes: BodyLifetimes { local.lifetimes }
     package var heldCount: Int { local.heldCount }
+    package var keepsFiles: Bool { local.keepsFiles }
 
     package func makeBodyID() -> BodyID { local.makeBodyID() }
     package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await local.makeWriter() }

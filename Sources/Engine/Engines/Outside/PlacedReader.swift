@@ -68,7 +68,7 @@ final class PlacedReader: StoredBodyReader {
                 bytes = try await copies.read(body, from: copy, at: offset, maxByteCount: maxByteCount, plan: plan)
             } catch { throw BodyStoreError(reported: error, isLoss: error.code == .corruption) }
         } else {
-            bytes = try await files.read(body, at: offset, maxByteCount: maxByteCount)
+            bytes = try await files.read(body, at: offset, maxByteCount: maxByteCount, plan: plan)
         }
         last.withLock { $0 = (body.id, copy) }
         return bytes

@@ -6,7 +6,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Keeps blocks that were read from outside stores on the local disk. Whatever fails here only causes a miss.
+/// Keeps blocks on the local disk that came from outside stores or, on a reader, from members. Whatever fails here only causes a miss.
 ///
 /// One thread makes all changes to the files, and no read waits for it: when it falls behind, blocks are not cached.
 final class SegmentCache: Sendable {

@@ -136,6 +136,7 @@ struct BodyTimes {
         upload.stallMilliseconds = 400
         ledger.missingCountMax = random.pick([4, 1_000])
         ledger.pacedCountMax = 200
+        ledger.importMilliseconds = 400
     }
 }
 

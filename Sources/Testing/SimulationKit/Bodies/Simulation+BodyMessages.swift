@@ -10,7 +10,7 @@ extension Simulation {
         guard nodes.indices.contains(number - 1), !network.isCut(from: node.number, to: number) else { return false }
         guard let delay = network.delays(&bodyRandom).first else { return true }
         let link = Link(from: node.number, to: number)
-        let arrival = max(now + delay, bodyArrivals[link] ?? 0)
+        let arrival = max(now + delay + distance(node.number, number), bodyArrivals[link] ?? 0)
         bodyArrivals[link] = arrival
         let delivery = BodyDelivery(
             from: node.number, to: number, epoch: network.epoch(node.number, number), isOfHealedNetwork: isHealing,

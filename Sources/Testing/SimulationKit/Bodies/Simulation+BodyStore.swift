@@ -53,9 +53,13 @@ extension Simulation {
 
     func hasMovedOut(_ id: BodyID, on node: SimulatedNode) -> Bool { (try? node.reader.bodyReference(id))?.isLocal == false }
 
+    func isLost(_ id: BodyID, on node: SimulatedNode) -> Bool { (try? node.reader.isLost(id)) == true }
+
     /// A client reads a body: what is not here is asked for at once.
     func readBody(_ body: StoredBody, _ node: SimulatedNode) {
-        guard node.bodies[body.id]?.isDamaged ?? true, !hasMovedOut(body.id, on: node) else { return }
+        guard node.bodies[body.id]?.isDamaged ?? true, !hasMovedOut(body.id, on: node), !isLost(body.id, on: node) else {
+            return
+        }
         node.process?.bodies?.ledger.suspectLoss(of: body, isUrgent: true)
     }
 
@@ -146,12 +150,12 @@ extension Simulation {
     /// What a healed cluster has still to do about bodies; nil: nothing.
     var bodyObstacle: String? {
         guard settings.hasBodies, let named = checker?.bodies.named else { return nil }
-        for node in healthyMembers {
+        for node in healthyMembers where node.profile.role == .member {
             guard let process = node.process else { return "node \(node.number) is down" }
             for case .uploads(let process, let stream) in workload.clients where process == node.reference {
                 return "upload \(stream) on node \(node.number) has no outcome"
             }
-            if let lack = named.keys.filter({ node.bodies[$0] == nil }).min() {
+            if let lack = named.keys.filter({ node.bodies[$0] == nil && !isLost($0, on: node) }).min() {
                 return "node \(node.number) lacks body \(lack)"
             }
             if let damaged = node.bodies.keys.filter({ node.bodies[$0]?.isDamaged == true && named[$0] != nil }).min() {

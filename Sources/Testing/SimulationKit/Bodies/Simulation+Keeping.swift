@@ -54,6 +54,7 @@ extension Simulation {
     }
 
     private func takeStep(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
+        if process.replica.local.topology.profile(of: node.id).role == .reader { process.bodies?.ledger.becomeReader() }
         let step = process.bodies?.ledger.nextStep(at: node.clockReading(at: now))
         process.bodies?.isKeeping = step != nil
         if let step, let result = try perform(step, node, process), node.process === process { end(result, node) }
@@ -71,6 +72,8 @@ extension Simulation {
         switch step {
         case .report(let report): try feed(.bodies(report), to: node)
         case .findFiles(let bodies): return .missing(bodies.filter { node.bodies[$0.id] == nil })
+        case .findReferences(let ids, .fetch):
+            return .lengths(zip(ids, try lengths(of: ids, on: node)).map { isLost($0, on: node) ? nil : $1 })
         case .findReferences(let ids, _): return .lengths(try lengths(of: ids, on: node))
         case .delete(let ids): try delete(ids, node)
         case .verify(let body):
@@ -78,7 +81,7 @@ extension Simulation {
             if file.isDamaged { process.bodies?.ledger.addDamaged(body) }
         case .listReferences(let last):
             let bodies = try references(on: node).filter { body in last.map { body.id > $0 } ?? true }
-            return .references(Array(bodies.prefix(8)), process.machine.appliedIndex)
+            return .references(Array(bodies.filter { !isLost($0.id, on: node) }.prefix(8)), process.machine.appliedIndex)
         case .listOrphans(let isFirst):
             if isFirst { return .moreFiles(examinedCount: node.bodies.count) }
             try delete(node.bodies.keys.sorted().filter { hasMovedOut($0, on: node) }, node)
@@ -91,7 +94,7 @@ extension Simulation {
             write(.abandon(ids), workload.clients.count + Self.keeperClient + node.number, node)
             return nil
         case .fetch(let bodies):
-            if node.isDiskFull { return .noSpace }
+            if node.isDiskFull || !BodyPeers(process.replica.local).keepsBodies { return .noSpace }
             process.bodies?.unfetched = bodies
             process.bodies?.fetched = []
             fetchNext(node, process)
@@ -116,8 +119,11 @@ extension Simulation {
     private func fetchPiece(
         of body: StoredBody, at offset: UInt64, from peer: NodeID?, _ node: SimulatedNode, _ process: NodeProcess
     ) {
-        let peers = process.replica.local.core.configuration.members.filter { $0 != node.id }.shuffled(using: &bodyRandom)
-        let asked = peers.asked(first: peer, last: process.bodies?.silentPeers ?? [])
+        let peers = BodyPeers(process.replica.local)
+        let isLeft = offset == 0 && peers.leavesImport(of: body.id) { reaches($0, from: node) }
+        let isNearOnly = isLeft && process.bodies?.ledger.awaitsImport(of: body.id, at: node.clockReading(at: now)) == true
+        let asked = peers.sources(isNearOnly: isNearOnly, using: &bodyRandom).asked(
+            first: peer, last: process.bodies?.silentPeers ?? [])
         process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
         askNext(node, process)
     }

@@ -8,14 +8,16 @@ extension Simulation {
     /// - Returns: false if the node takes none now.
     func beginUpload(_ action: Action, of client: Int, _ node: SimulatedNode) -> Bool {
         guard let process = node.process, process.bodies != nil else { return false }
-        let configuration = process.replica.local.core.configuration
-        guard !configuration.voters.isEmpty else { return false }
+        let peers = BodyPeers(process.replica.local)
+        guard !peers.configuration.voters.isEmpty else { return false }
         process.bodies?.bodyCount += 1
         guard let count = process.bodies?.bodyCount, let stream = process.bodies?.nextNumber() else { return false }
         let id = BodyID(origin: UInt64(node.number) << 48 | node.bodyStartCount, sequence: count)
+        let needsAll = bodyRandom.chance(1, in: 16)
+        let windows = peers.receivers(of: id, includingAllVoters: needsAll) { reaches($0, from: node) }
         let upload = BodyUpload(
-            id, by: node.id, in: configuration, requirement: bodyRandom.chance(1, in: 16) ? .all : .majority,
-            settings: bodyTimes.upload, at: node.clockReading(at: now))
+            id, by: node.id, in: peers.configuration, requirement: needsAll ? .all : .majority,
+            settings: bodyTimes.upload, windows: windows, at: node.clockReading(at: now))
         process.bodies?.uploads[stream] = SimulatedUpload(
             upload: upload, client: client, action: action,
             length: BodyTimes.pieceByteCount * UInt64(bodyRandom.next(in: 1...5)))
@@ -24,6 +26,13 @@ extension Simulation {
         sendToReceivers(of: stream, .open(stream, id), node, process)
         writeNext(stream, node, process)
         return true
+    }
+
+    /// Whether the node would have a connection to the peer.
+    func reaches(_ peer: NodeID, from node: SimulatedNode) -> Bool {
+        let number = Int(peer.rawValue)
+        return nodes.indices.contains(number - 1) && nodes[number - 1].process != nil
+            && !network.isCut(from: node.number, to: number)
     }
 
     // MARK: The writer
@@ -51,7 +60,9 @@ extension Simulation {
         let state = upload.upload
         if node.isDiskFull { process.bodies?.uploads[stream]?.isLocal = false }
         let isTaken = upload.isLocal && !node.isDiskFull
-        if isTaken, state.isFinishing { put(StoredBody(id: state.id, length: state.sent), node) }
+        if isTaken, state.isFinishing, !BodyPeers(process.replica.local).isReader {
+            put(StoredBody(id: state.id, length: state.sent), node)
+        }
         change(stream, node, process) { upload in
             if !isTaken {
                 upload.failed(on: node.id, .noSpace)
