@@ -94,7 +94,7 @@ extension LocalNode {
         let committed = max(core.commit, core.leader.flatMap { appliedIndex(of: $0) } ?? .zero)
         let behind = committed.rawValue - min(committed.rawValue, applied.rawValue)
         let isClose = behind <= PeerStatus.healthyLagEntryCountMax || lacksOnlyRecentEntries(id, at: now)
-        return isClose && !trailsLeader && applied > .zero ? nil : behind
+        return isClose && applied > .zero ? nil : behind
     }
 
     // MARK: Reports

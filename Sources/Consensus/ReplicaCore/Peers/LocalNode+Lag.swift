@@ -46,14 +46,6 @@ extension LocalNode {
         peers.lag.notedAt.flatMap { peers.lag.milliseconds(behind: core.lastIndex, at: $0) }
     }
 
-    /// An old entry is applied on the leader, but not here. One that holds up every node, as a restore does, does not count.
-    var trailsLeader: Bool {
-        guard version >= .sites, let leader = core.leader, let ahead = appliedIndex(of: leader), ahead > applied else {
-            return false
-        }
-        return peers.lag.millisecondsAtLeast(behind: applied, at: now) > settings.lagMillisecondsMax
-    }
-
     /// On the leader: the member's log is so close in time that it could vote without holding writes up.
     package func keepsUp(_ node: NodeID) -> Bool {
         guard let progress = core.progress(of: node), progress.state == .replicate, version >= .sites,

@@ -19,9 +19,10 @@ extension LocalNode {
 
     private var ownVitals: Vitals {
         let lag = core.leader == nil ? nil : peers.lag.milliseconds(behind: applied, at: now)
+        let isCurrent = entriesBeforeReady == nil && (lagMilliseconds(of: id) ?? 0) <= settings.lagMillisecondsMax
         return Vitals(
             profile: ownProfile, start: start, timings: isRecent(peers.own.timedAt) ? peers.own.timings : NodeTimings(),
-            lagMilliseconds: lag, isReady: isMember && core.leader != nil && !store.isWithheld && entriesBeforeReady == nil)
+            lagMilliseconds: lag, isReady: isMember && core.leader != nil && !store.isWithheld && isCurrent)
     }
 
     mutating func take(_ vitals: Vitals, from sender: NodeID) { peers.took(vitals, from: sender, at: now) }

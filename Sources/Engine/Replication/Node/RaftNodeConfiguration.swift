@@ -38,6 +38,7 @@ package struct RaftNodeConfiguration: Sendable {
 
     package var replica = ReplicaSettings()
     package var log = LogSettings()
+    package var promotion = PromotionSettings()
     package var store = RocksDBOptions()
     package var transport = PeerTransportSettings()
     package var tls: PeerTransportTLS?
