@@ -73,7 +73,7 @@ struct ForwardedWrites: Sendable {
             switch try Command(decoding: command.payload) {
             case .openSession(let session): return session.node == sender
             case .operation(let operation): return operation.session.node == sender
-            case .expireSession, .raiseVersion, .settleRestores: return false
+            case .expireSession, .raiseVersion, .settleRestores, .topology: return false
             }
         } catch { return false }
     }

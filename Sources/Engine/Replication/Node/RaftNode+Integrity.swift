@@ -13,8 +13,6 @@ package struct StoreStatus: Sendable {
     /// Since the last check came to a verdict; nil: none has, on this store.
     package var millisecondsSinceCheck: UInt64?
     package var rebuildCount: UInt64 = 0
-
-    package var isWithheld: Bool { health.isWithheld }
 }
 
 /// Checks of the store, and what is done about their findings.
