@@ -12,6 +12,7 @@ info:
     reading them, a request without TLS must have a `Host` that an outsider cannot own (see operations/admin.md). Otherwise the
     response is 421 with the code `UnknownHost`.
 
+    `POST /join` requires a join token, and accepts no other credentials.
     All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
     `admin.tls.client_ca_file` is set, a client certificate. If neither is configured, they are available only to the local
     machine on a loopback address, and return 403 elsewhere. The node logs every call.
@@ -53,7 +54,10 @@ paths:
     get:
       summary: Check readiness (200 while the node is serving S3 requests)
       security: []
+      parameters:
+        - { name: reads, in: query, description: Ask only whether the node can serve eventual reads., schema: { type: string, enum: [eventual] } }
       responses:
+        "400": { $ref: "#/components/responses/Error" }
         "200": { description: The node is ready, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
         "503": { description: The node is not ready, content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } } }
         "421": { $ref: "#/components/responses/Error" }
@@ -514,9 +518,160 @@ paths:
         default:
           description: The action did not complete. The code gives the reason.
           content: { application/json: { schema: { $ref: "#/components/schemas/AccessError" } } }
+  /autopilot:
+    get:
+      summary: Get the autopilot's plan, next step and decisions
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Autopilot" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/plan:
+    post:
+      summary: Set or change the plan
+      description: An omitted field keeps its value. The first plan needs `voters`.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/pause:
+    post:
+      summary: Pause the autopilot
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Pause" } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/resume:
+    post:
+      summary: End a pause
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/off:
+    post:
+      summary: Delete the plan
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/tokens:
+    get:
+      summary: List the join tokens that are not revoked
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/JoinTokens" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      summary: Create a join token
+      description: Only this response contains the secret.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/NewJoinToken" } } }
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/JoinToken" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /autopilot/tokens/{id}:
+    delete:
+      summary: Revoke a join token
+      description: Nodes that have joined with it stay.
+      parameters: [{ name: id, in: path, required: true, schema: { type: string, minLength: 12, maxLength: 12 } }, { $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /join:
+    post:
+      summary: Join the cluster as a learner
+      description: A new node sends this itself. Repeating it for the same incarnation returns the same id.
+      security: [{ joinToken: [] }]
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Join" } } }
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Joined" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /sites:
+    get:
+      summary: List the sites as this node sees them
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Sites" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /sites/switch:
+    post:
+      summary: Move the votes and the leadership to a site
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Switch" } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /sites/promote:
+    post:
+      summary: Make the survivors a new cluster, or preview the loss
+      description: |
+        Send it to a survivor. With `accept_loss`, repeat it until the stage is `done`. The survivors restart on the way, so
+        expect dropped connections and 409 in between.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Promote" } } }
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Promotion" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /sites/lost:
+    get:
+      summary: List the objects whose bodies were lost in a promotion
+      parameters: [{ name: from, in: query, description: Skip this many objects., schema: { type: integer, minimum: 0 } }]
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/LostBodies" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /tenants:
+    get:
+      summary: List weights, and the tenants' requests on this node
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Tenants" } } } }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      summary: Set a tenant's weight
+      description: Specify exactly one of `user`, `role` and `bucket`.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/TenantChange" } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /metadata/nodes/{id}/drain:
+    post:
+      summary: Make a node fail its readiness check until it restarts
+      parameters: [{ $ref: "#/components/parameters/id" }, { $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false } } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      summary: End a drain
+      parameters: [{ $ref: "#/components/parameters/id" }, { $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
 components:
   securitySchemes:
     token: { type: http, scheme: bearer }
+    joinToken: { type: http, scheme: bearer }
     certificate: { type: mutualTLS }
   parameters:
     id:
@@ -1143,6 +1298,7 @@ components:
             - InternalError
             - InvalidArgument
             - InvalidBucketState
+            - InvalidJoinToken
             - InvalidRequest
             - LosesQuorum
             - MalformedRequest
@@ -1281,6 +1437,9 @@ components:
         outside: { $ref: "#/components/schemas/Outside" }
         coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
+        sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
+        autopilot: { $ref: "#/components/schemas/Autopilot" }
+        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
         program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }
         node_id: { $ref: "#/components/schemas/NodeID" }
@@ -1311,6 +1470,12 @@ components:
               bodies_missing: { type: integer, minimum: 0 }
               bodies_missing_bytes: { type: integer, minimum: 0 }
               disk_free_bytes: { type: integer, minimum: 0 }
+              site: { type: string }
+              zone: { type: string }
+              duty: { type: string, enum: [voter, spare, standby, reader] }
+              draining: { type: boolean }
+              slow: { type: boolean }
+              round_trip_ms: { type: integer }
               connection_error: { type: string, description: Why the responding node has no connection to this member. }
               problems:
                 type: array
@@ -1328,7 +1493,7 @@ components:
           required: [kind, node, step, step_ms]
           additionalProperties: false
           properties:
-            kind: { type: string, enum: [add, remove, replace, change_address] }
+            kind: { type: string, enum: [add, remove, replace, change_address, set_voters] }
             node: { $ref: "#/components/schemas/NodeID" }
             new_node: { $ref: "#/components/schemas/NodeID" }
             step: { type: string, enum: [contacting, adding, catching_up, changing, taking_back] }
@@ -1353,6 +1518,7 @@ components:
             missing: { type: integer, minimum: 0 }
             missing_bytes: { type: integer, minimum: 0 }
             unnamed: { type: integer, minimum: 0 }
+            lost: { type: integer, description: "Lost in a promotion. Absent if there are none." }
             held: { type: integer, minimum: 0 }
             repaired: { type: integer, minimum: 0 }
             repaired_bytes: { type: integer, minimum: 0 }
@@ -1366,3 +1532,191 @@ components:
               properties:
                 verified_bytes: { type: integer, minimum: 0 }
                 total_bytes: { type: integer, minimum: 0 }
+    Plan:
+      type: object
+      additionalProperties: false
+      properties:
+        voters: { type: object, additionalProperties: true, description: "The number of voters, by site." }
+        leader_sites: { type: array, items: { type: string }, description: "In order of preference. Empty means any." }
+        replace_after_ms: { type: integer, minimum: 1 }
+        replace_every_ms: { type: integer, minimum: 0 }
+        stable_after_ms: { type: integer, minimum: 0 }
+        reap_after_ms: { type: integer, minimum: 1 }
+        reap_readers_after_ms: { type: integer, minimum: 1 }
+        slow_after_ms: { type: integer, minimum: 1 }
+    Autopilot:
+      type: object
+      required: [state, next, spares, decisions]
+      additionalProperties: false
+      properties:
+        state: { type: string, enum: ["off", active, paused] }
+        next: { type: string, description: "What it will do next and why." }
+        plan: { $ref: "#/components/schemas/Plan" }
+        plan_met: { type: boolean, description: "Each site has its planned voters, and all of them respond." }
+        paused_until: { type: string, description: "Absent during a pause without an end." }
+        spares: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The learners that could be given a vote now." }
+        slow_node: { $ref: "#/components/schemas/NodeID" }
+        decisions: { type: array, items: { $ref: "#/components/schemas/Decision" }, description: "The newest first." }
+    Decision:
+      type: object
+      required: [time, text]
+      additionalProperties: false
+      properties:
+        time: { type: string }
+        text: { type: string }
+    Pause:
+      type: object
+      additionalProperties: false
+      properties:
+        for_ms: { type: integer, minimum: 1, description: "Without it, the pause lasts until it is ended." }
+    NewJoinToken:
+      type: object
+      required: [role]
+      additionalProperties: false
+      properties:
+        role: { type: string, enum: [member, reader] }
+        site: { type: string, description: "Without it, any site." }
+        expires_ms: { type: integer, minimum: 1, default: 86400000 }
+        max_nodes: { type: integer, minimum: 1, default: 16 }
+    JoinToken:
+      type: object
+      required: [id, role, expires, expired, max_nodes, nodes]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        token: { type: string, description: "The secret." }
+        role: { type: string, enum: [member, reader] }
+        site: { type: string }
+        expires: { type: string }
+        expired: { type: boolean }
+        max_nodes: { type: integer }
+        nodes: { type: integer, description: "Current members that joined with it." }
+    JoinTokens:
+      type: object
+      required: [tokens]
+      additionalProperties: false
+      properties:
+        tokens: { type: array, items: { $ref: "#/components/schemas/JoinToken" } }
+    Join:
+      type: object
+      required: [address, incarnation, supported_version]
+      additionalProperties: false
+      properties:
+        address: { type: string, description: "The host:port where the other nodes reach it." }
+        incarnation: { type: string, description: "16 hexadecimal digits that identify its data directory." }
+        supported_version: { type: integer }
+        site: { type: string, description: "Defaults to the token's site." }
+        zone: { type: string }
+        id: { $ref: "#/components/schemas/NodeID" }
+    Joined:
+      type: object
+      required: [id, cluster_id, role, site, members]
+      additionalProperties: false
+      properties:
+        id: { $ref: "#/components/schemas/NodeID" }
+        cluster_id: { type: string }
+        role: { type: string, enum: [member, reader] }
+        site: { type: string }
+        members: { type: array, items: { $ref: "#/components/schemas/NewNode" } }
+    Site:
+      type: object
+      required: [name, voters, learners, readers, silent, has_leader]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        voters: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
+        learners: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "Spares and standbys." }
+        readers: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
+        silent: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
+        has_leader: { type: boolean }
+        planned_voters: { type: integer }
+        lag_ms: { type: integer, description: "Of the responding voter or learner that is least behind." }
+        round_trip_ms: { type: integer, description: "From this node to the nearest other node of the site." }
+        bodies_missing: { type: integer, description: "Of the voter or learner that lacks the fewest." }
+    Sites:
+      type: object
+      required: [node_id, sites]
+      additionalProperties: false
+      properties:
+        node_id: { $ref: "#/components/schemas/NodeID" }
+        reason: { type: string, description: "Why this node is not ready." }
+        sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
+        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
+    Switch:
+      type: object
+      required: [to]
+      additionalProperties: false
+      properties:
+        to: { type: string }
+    Promote:
+      type: object
+      required: [survivors]
+      additionalProperties: false
+      properties:
+        survivors: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
+        accept_loss: { type: boolean, default: false }
+    Promotion:
+      type: object
+      required: [stage, promoted, survivors, excluded, founder, last_index, keeps_acknowledged_writes, lost_objects]
+      additionalProperties: false
+      properties:
+        stage: { type: string, enum: [preview, under_way, done] }
+        promoted: { type: boolean, description: "The stage is done." }
+        survivors: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
+        excluded: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "Nodes that respond but were not named. They will be superseded." }
+        founder: { $ref: "#/components/schemas/NodeID" }
+        last_index: { type: integer }
+        last_entry_time: { type: string }
+        lag_ms: { type: integer, description: "The last known lag." }
+        keeps_acknowledged_writes: { type: boolean, description: "Every quorum of the old voters includes a survivor." }
+        skipped_restore: { type: integer, description: "The log ends before this entry, a restore whose file no survivor has." }
+        lost_bodies: { type: integer, description: "Absent once the promotion has begun." }
+        lost_object_count: { type: integer }
+        lost_objects: { type: array, items: { $ref: "#/components/schemas/LostObject" }, description: "The first 100." }
+        cluster_id: { type: string, description: "Of the new cluster." }
+    LostBodies:
+      type: object
+      required: [lost_bodies, lost_object_count, lost_objects]
+      additionalProperties: false
+      properties:
+        lost_bodies: { type: integer }
+        lost_object_count: { type: integer }
+        lost_objects: { type: array, items: { $ref: "#/components/schemas/LostObject" }, description: "Up to 2000." }
+    LostObject:
+      type: object
+      required: [bucket, key, size, modified]
+      additionalProperties: false
+      properties:
+        bucket: { type: string }
+        key: { type: string }
+        size: { type: integer }
+        modified: { type: string }
+        version_id: { type: string }
+        upload_id: { type: string }
+        part_number: { type: integer }
+    Tenants:
+      type: object
+      required: [default_weight, tenants]
+      additionalProperties: false
+      properties:
+        default_weight: { type: integer }
+        tenants: { type: array, items: { $ref: "#/components/schemas/Tenant" } }
+    Tenant:
+      type: object
+      required: [kind, name, weight, in_flight, throttled]
+      additionalProperties: false
+      properties:
+        kind: { type: string, enum: [user, role, bucket] }
+        name: { type: string, description: "A * stands for the tenants that are too many to count by name." }
+        weight: { type: integer }
+        in_flight: { type: integer }
+        throttled: { type: integer, description: "Requests refused with SlowDown since the node started." }
+    TenantChange:
+      type: object
+      required: [weight]
+      additionalProperties: false
+      properties:
+        user: { type: string }
+        role: { type: string }
+        bucket: { type: string, description: "For its anonymous callers." }
+        weight: { type: integer, minimum: 1, maximum: 1000, nullable: true, description: "Null restores the default." }

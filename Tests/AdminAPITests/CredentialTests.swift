@@ -23,6 +23,11 @@ struct CredentialTests {
         (.POST, "/stores/s/scrub", "{}"), (.GET, "/claims", nil), (.POST, "/claims/drop", "{}"),
         (.POST, "/lineages/3/adopt", "{}"), (.GET, "/buckets/b/place", nil), (.POST, "/buckets/b/place", "{}"),
         (.GET, "/default-place", nil), (.POST, "/default-place", "{}"), (.POST, "/stores/s/sweep", "{}"),
+        (.GET, "/autopilot", nil), (.POST, "/autopilot/plan", "{}"), (.POST, "/autopilot/pause", "{}"),
+        (.POST, "/autopilot/resume", "{}"), (.POST, "/autopilot/off", "{}"), (.GET, "/autopilot/tokens", nil),
+        (.POST, "/autopilot/tokens", "{}"), (.DELETE, "/autopilot/tokens/3", nil), (.GET, "/sites", nil),
+        (.POST, "/sites/switch", "{}"), (.POST, "/sites/promote", "{}"), (.GET, "/sites/lost", nil), (.GET, "/tenants", nil),
+        (.POST, "/tenants", "{}"), (.POST, "/metadata/nodes/3/drain", "{}"), (.DELETE, "/metadata/nodes/3/drain", nil),
     ]
 
     @Test("No operation is carried out for nobody, and each try is in the log", arguments: operations)

@@ -28,7 +28,7 @@ struct DocumentTests {
     func paths() throws {
         var expected: [String: Bool] = [:]
         for path in AdminService.publicPaths { expected["GET \(path)"] = false }
-        for route in AdminRoute.all { expected["\(route.method.rawValue) \(route.path)"] = true }
+        for route in AdminRoute.all + [.join] { expected["\(route.method.rawValue) \(route.path)"] = true }
         #expect(try Self.documented() == expected)
     }
 
@@ -39,7 +39,7 @@ struct DocumentTests {
         for (_, _, code) in OperationTests.outcomes { #expect(documented.contains(code), "\(code)") }
         for code in [
             "AccessDisabled", "BodyTooLarge", "CredentialsUnavailable", "MethodNotAllowed", "Unauthorized", "UnknownHost",
-            "UnsupportedMediaType",
+            "UnsupportedMediaType", "InvalidJoinToken",
         ] {
             #expect(documented.contains(code), "\(code)")
         }

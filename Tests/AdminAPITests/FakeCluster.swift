@@ -25,6 +25,8 @@ final class FakeCluster: ClusterAdministration {
 
     private let outcome: CommandOutcome
     private let asked = Mutex<[(command: OperatorCommand, timeoutMilliseconds: UInt64)]>([])
+    private let topologies = Mutex((committed: Topology(), applied: Topology()))
+    let clusterTime: UInt64 = 1000
 
     init(_ outcome: CommandOutcome = .done) {
         self.outcome = outcome
@@ -39,6 +41,11 @@ final class FakeCluster: ClusterAdministration {
         asked.withLock { $0.append((command, timeoutMilliseconds)) }
         return outcome
     }
+
+    /// The node applies it only when it is asked to catch up.
+    func commit(_ topology: Topology) { topologies.withLock { $0.committed = topology } }
+    func catchUp() async throws(AdminError) { topologies.withLock { $0.applied = $0.committed } }
+    func topology() async -> Topology { topologies.withLock { $0.applied } }
 
     func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? { nil }
 }

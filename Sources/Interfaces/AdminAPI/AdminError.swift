@@ -117,12 +117,25 @@ extension AdminError {
                 .conflict, "TooManyMembers", "The cluster already has the maximum number of members. Nothing was changed.")
         case .invalidAddress:
             self.init(.badRequest, "MalformedRequest", "The address is empty or longer than 255 bytes. Nothing was changed.")
+        case .topology(let refusal): self.init(refusal)
         case .stopped(let reason):
             self.init(
                 .serviceUnavailable, "NodeStopped", "This node has stopped: \(reason). Nothing was changed: try another node.")
         case .other(let text):
             self.init(.conflict, "Refused", "The cluster rejected the command: \(text). Nothing was changed.")
         }
+    }
+
+    init(_ refusal: TopologyRefusal) {
+        let (status, code): (HTTPResponseStatus, String) =
+            switch refusal.kind {
+            case .invalid: (.badRequest, "MalformedRequest")
+            case .conflict: (.conflict, "Refused")
+            case .denied: (.forbidden, "InvalidJoinToken")
+            case .notFound: (.notFound, "NotFound")
+            case .notUpgraded: (.conflict, "UnsupportedVersion")
+            }
+        self.init(status, code, "\(refusal.description.asSentence) Nothing was changed.")
     }
 
     init(_ doubt: CommandDoubt) {
@@ -137,4 +150,20 @@ extension AdminError {
             "The command may still complete, fully or in part: \(why). Check GET /metadata/status; a retry resumes the command."
         )
     }
+}
+
+extension CommandOutcome {
+    /// - Returns: itself, if it is not refused or in doubt.
+    func success() throws(AdminError) -> CommandOutcome {
+        switch self {
+        case .refused(let refusal): throw AdminError(refusal)
+        case .unknown(let doubt): throw AdminError(doubt)
+        case .done, .snapshot, .verified, .joined: return self
+        }
+    }
+}
+
+extension String {
+    /// With a capital and a period.
+    package var asSentence: String { "\(prefix(1).uppercased())\(dropFirst())\(last == "." ? "" : ".")" }
 }

@@ -5,7 +5,7 @@ import ReplicaCore
 /// One authenticated operation of the administration interface: a file in `Operations` for each.
 package struct AdminRoute: Sendable {
     package let method: HTTPMethod
-    /// With `{id}` where the id of a node, a lease or a lineage, or the name of a bucket or an outside store, stands.
+    /// With `{id}` where the id of a node, a lease, a token or a lineage, or the name of a bucket or an outside store, stands.
     package let path: String
     /// What the audit calls it.
     let action: String
@@ -36,14 +36,15 @@ package struct AdminRoute: Sendable {
         self.perform = perform
     }
 
-    /// Those of docs/admin-api.yaml.
+    /// Those of docs/admin-api.yaml that are for administrators.
     package static let all: [AdminRoute] = [
         .lag, .changes, .verify, .addNode, .removeNode, .replaceNode, .changeAddress, .transferLeadership, .snapshot,
         .createSnapshot, .restore, .restoreSnapshot, .rewindBucket, .access, .verifyByGet, .listBuckets, .bucketInfo,
         .listQuotas, .setQuota, .lifecycle, .pauseLifecycle, .resumeLifecycle, .confirmClock, .previewLifecycle,
         .encryptionStatus, .keyUsage, .rewrapKeys, .listLeases, .leaseInfo, .revokeLease, .listReleased, .discardReleased,
         .listStores, .checkStore, .scrubStore, .sweepStore, .listClaims, .dropClaim, .adoptLineage, .bucketPlace, .placeBucket,
-        .defaultPlace, .placeByDefault,
+        .defaultPlace, .placeByDefault, .autopilot, .setPlan, .pauseAutopilot, .resumeAutopilot, .deletePlan, .createToken,
+        .listTokens, .revokeToken, .listSites, .switchSite, .promote, .listLost, .listTenants, .setTenant, .drain, .undrain,
     ]
 
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.
@@ -74,6 +75,9 @@ struct AdminCall: Sendable {
     let bucketsIfAny: (any BucketAdministration)?
     let controlsIfAny: (any ControlAdministration)?
     let encryptionIfAny: (any EncryptionAdministration)?
+    let promotionIfAny: (any PromotionAdministration)?
+    let tenants: @Sendable () async -> TenantListDocument
+    let caller: AdminCaller?
     /// The text in the place of `{id}`.
     let pathID: Substring
     let query: [String: String]
@@ -144,12 +148,7 @@ struct AdminCall: Sendable {
 
     /// Carries a command out. - Returns: the outcome, if it is not refused or in doubt.
     func outcome(of command: OperatorCommand) async throws(AdminError) -> CommandOutcome {
-        let outcome = try await cluster.perform(command, timeoutMilliseconds: try timeoutMilliseconds())
-        switch outcome {
-        case .refused(let refusal): throw AdminError(refusal)
-        case .unknown(let doubt): throw AdminError(doubt)
-        case .done, .snapshot, .verified: return outcome
-        }
+        try await cluster.perform(command, timeoutMilliseconds: try timeoutMilliseconds()).success()
     }
 
     func done(_ command: OperatorCommand) async throws(AdminError) -> [UInt8] {

@@ -27,8 +27,9 @@ extension AdminService {
         var caller = admitted
         var event = AuditEvent(action: route.action)
         do throws(AdminError) {
+            if route.path == AdminRoute.join.path { caller = try await JoinCredentials.check(request, in: cluster) }
             if caller == nil { caller = try await credentials.check(request) }
-            let call = try await self.call(of: request, route, id)
+            let call = try await self.call(of: request, route, id, by: caller)
             event = route.event(call, nil)
             let answer = try await route.perform(call)
             audit.write(request, route.event(call, answer), caller, "done")
@@ -40,7 +41,7 @@ extension AdminService {
     }
 
     private func call(
-        of request: HTTPRequest, _ route: AdminRoute, _ id: Substring
+        of request: HTTPRequest, _ route: AdminRoute, _ id: Substring, by caller: AdminCaller?
     ) async throws(AdminError) -> AdminCall {
         if route.refusesCrossSite, request.mayBeCrossSite {
             throw AdminError(
@@ -61,7 +62,8 @@ extension AdminService {
         }
         return AdminCall(
             clusterIfAny: cluster, snapshotsIfAny: snapshots, accessIfAny: access, changesIfAny: changes,
-            bucketsIfAny: buckets, controlsIfAny: controls, encryptionIfAny: encryption, pathID: id, query: query, body: body)
+            bucketsIfAny: buckets, controlsIfAny: controls, encryptionIfAny: encryption, promotionIfAny: promotion,
+            tenants: { await tenantList() }, caller: caller, pathID: id, query: query, body: body)
     }
 
     private static func body(of request: HTTPRequest, upTo bodyByteCountMax: Int) async throws(AdminError) -> [UInt8] {

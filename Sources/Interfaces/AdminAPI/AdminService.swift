@@ -3,6 +3,7 @@ package import HTTP1Server
 package import Logging
 import NIOCore
 import NIOHTTP1
+import ReplicaCore
 package import Telemetry
 
 /// What operators, load balancers and Prometheus ask a node.
@@ -13,6 +14,7 @@ package struct AdminService: HTTPRequestHandler {
     private let version: String
     private let metrics: PrometheusMetricsFactory
     private let readiness: @Sendable () async -> Readiness
+    private let eventualReadiness: @Sendable () async -> Readiness
     private let livenessFault: @Sendable () async -> String?
     private let failures: FailureLog
     /// Nil on a node that is no cluster's.
@@ -23,6 +25,8 @@ package struct AdminService: HTTPRequestHandler {
     let buckets: (any BucketAdministration)?
     let controls: (any ControlAdministration)?
     let encryption: (any EncryptionAdministration)?
+    let tenants: @Sendable () -> [TenantDocument]
+    let promotion: (any PromotionAdministration)?
     let credentials: AdminCredentials
     let audit: AdminAudit
 
@@ -37,6 +41,7 @@ package struct AdminService: HTTPRequestHandler {
 
     /// - Parameters:
     ///   - readiness: asked at each `GET /health/ready`; it suspends, never blocks.
+    ///   - eventualReadiness: asked instead with `?reads=eventual`; nil: it is the same.
     ///   - livenessFault: why a supervisor should restart the node; nil: it should not.
     ///   - cluster: nil on a node that is no cluster's.
     ///   - snapshots: nil where none can be written.
@@ -45,18 +50,23 @@ package struct AdminService: HTTPRequestHandler {
     ///   - buckets: nil where there are none.
     ///   - controls: nil where there are no buckets.
     ///   - encryption: nil where there are no keys.
+    ///   - tenants: those that this node has seen, without their weights.
+    ///   - promotion: nil on a node that is no cluster's.
     ///   - logger: of the audit.
     package init(
         version: String, metrics: PrometheusMetricsFactory, readiness: @escaping @Sendable () async -> Readiness,
+        eventualReadiness: (@Sendable () async -> Readiness)? = nil,
         livenessFault: @escaping @Sendable () async -> String? = { nil },
         cluster: (any ClusterAdministration)? = nil, snapshots: (any SnapshotAdministration)? = nil,
         access: (any AccessAdministration)? = nil, changes: (any ChangeFeed)? = nil,
         buckets: (any BucketAdministration)? = nil, controls: (any ControlAdministration)? = nil,
-        encryption: (any EncryptionAdministration)? = nil, credentials: AdminCredentials = .none, logger: Logger
+        encryption: (any EncryptionAdministration)? = nil, tenants: @escaping @Sendable () -> [TenantDocument] = { [] },
+        promotion: (any PromotionAdministration)? = nil, credentials: AdminCredentials = .none, logger: Logger
     ) {
         self.version = version
         self.metrics = metrics
         self.readiness = readiness
+        self.eventualReadiness = eventualReadiness ?? readiness
         self.livenessFault = livenessFault
         failures = FailureLog(logger)
         self.cluster = cluster
@@ -66,6 +76,8 @@ package struct AdminService: HTTPRequestHandler {
         self.buckets = buckets
         self.controls = controls
         self.encryption = encryption
+        self.tenants = tenants
+        self.promotion = promotion
         self.credentials = credentials
         audit = AdminAudit(logger)
     }
@@ -76,7 +88,7 @@ package struct AdminService: HTTPRequestHandler {
 
     package func respond(to request: HTTPRequest) async -> HTTPResponse {
         let path = request.target.prefix { $0 != "?" && $0 != "#" }
-        guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all) }
+        guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all + [.join]) }
         guard request.method == .GET || request.method == .HEAD else {
             var response = error(.methodNotAllowed, code: "MethodNotAllowed", "This path allows only GET and HEAD.", request)
             response.headers.add(name: "Allow", value: "GET, HEAD")
@@ -86,7 +98,14 @@ package struct AdminService: HTTPRequestHandler {
         switch page {
         case .index: return reply(.ok, "text/plain; charset=utf-8", Array(index.utf8), request)
         case .live: return health("live", or: "failed", because: await livenessFault(), request)
-        case .ready: return health("ready", or: "not ready", because: await readiness().obstacle, request)
+        case .ready:
+            // Probes may add parameters of their own.
+            let reads = request.target.dropFirst(path.count + 1).split(separator: "&").filter { $0.hasPrefix("reads=") }
+            guard reads.allSatisfy({ $0 == "reads=eventual" }) else {
+                return error(AdminError.malformed("The only value of the parameter 'reads' is eventual."), request)
+            }
+            let ask = reads.isEmpty ? readiness : eventualReadiness
+            return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
             guard let cluster else { return error(AdminError.notInCluster, request) }
             let summary = await controls?.summary()
@@ -119,6 +138,14 @@ package struct AdminService: HTTPRequestHandler {
         (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
         return state
     }
+
+    /// The names are for administrators only.
+    package func tenantList() async -> TenantListDocument {
+        let weights = await cluster?.topology().tenantWeights
+        return TenantListDocument(seen: tenants(), weights: weights ?? [:])
+    }
+
+    package var throttledRequestCount: UInt64 { tenants().reduce(0) { $0 + $1.throttled } }
 
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse {
         let (status, code, message): (HTTPResponseStatus, String, String) =
@@ -160,6 +187,9 @@ extension AdminService {
         GET /version       the version as JSON
         GET /metadata/status  the cluster as this node sees it, as JSON
 
+        With a join token:
+        POST /join
+
         With credentials (docs/admin-api.yaml):
         \(AdminRoute.all.map { "\($0.method) \($0.path)" }.joined(separator: "\n"))
 
@@ -175,7 +205,7 @@ extension AdminService {
     package func error(_ error: AdminError, _ request: HTTPRequest) -> HTTPResponse {
         failures.write(
             "admin", status: Int(error.status.code), code: error.code, cause: error.cause ?? error.message,
-            request: ["path": "\(request.target.prefix { $0 != "?" && $0 != "#" }.prefix(128))"])
+            request: ["path": "\(request.loggedPath)"])
         var response = self.error(error.status, code: error.code, error.message, request)
         response.headers.add(contentsOf: error.headers)
         return response

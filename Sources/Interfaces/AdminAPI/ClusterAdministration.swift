@@ -10,4 +10,10 @@ package protocol ClusterAdministration: Sendable {
     func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome
     /// Has all members check their stores at or after the entry. - Returns: nil: the cluster's version is too old for that.
     func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]?
+    /// As this node has applied it.
+    func topology() async -> Topology
+    /// Waits until this node has applied all that was committed before the call.
+    func catchUp() async throws(AdminError)
+    /// Milliseconds UTC.
+    var clusterTime: UInt64 { get }
 }

@@ -8,6 +8,9 @@ package struct RequestFields {
         case text(String)
         case flag(Bool)
         case texts([String: String])
+        case counts([String: Int])
+        case list([String])
+        case numbers([UInt64])
         case other(isNull: Bool)
 
         init(from decoder: any Decoder) throws {
@@ -21,6 +24,12 @@ package struct RequestFields {
                 self = .text(text)
             } else if let texts = try? container.decode([String: String].self) {
                 self = .texts(texts)
+            } else if let counts = try? container.decode([String: Int].self) {
+                self = .counts(counts)
+            } else if let list = try? container.decode([String].self) {
+                self = .list(list)
+            } else if let numbers = try? container.decode([UInt64].self) {
+                self = .numbers(numbers)
             } else {
                 self = .other(isNull: container.decodeNil())
             }
@@ -49,7 +58,7 @@ package struct RequestFields {
         switch values[name] {
         case .integer(let id) where (1...UInt64(Int64.max)).contains(id): return id
         case nil: throw .malformed("The field '\(name)' is missing; it must be a node id.")
-        case .integer, .text, .flag, .texts, .other:
+        case .integer, .text, .flag, .texts, .counts, .list, .numbers, .other:
             throw .malformed("The field '\(name)' is not a node id: it must be a positive integer, without quotes.")
         }
     }
@@ -58,7 +67,8 @@ package struct RequestFields {
         switch values[name] {
         case .text(let text): return text
         case nil: throw .malformed("The field '\(name)' is missing.")
-        case .integer, .flag, .texts, .other: throw .malformed("The field '\(name)' must be a string.")
+        case .integer, .flag, .texts, .counts, .list, .numbers, .other:
+            throw .malformed("The field '\(name)' must be a string.")
         }
     }
 
@@ -70,9 +80,52 @@ package struct RequestFields {
         switch values[name] {
         case .texts(let texts): return texts
         case nil: return [:]
-        case .integer, .text, .flag, .other:
+        case .integer, .text, .flag, .counts, .list, .numbers, .other:
             throw .malformed("The field '\(name)' must be an object whose values are strings.")
         }
+    }
+
+    /// Nil: it is not there.
+    func counts(_ name: String) throws(AdminError) -> [String: Int]? {
+        guard let value = values[name] else { return nil }
+        if case .counts(let counts) = value { return counts }
+        throw .malformed("The field '\(name)' must be an object with at least one whole number.")
+    }
+
+    /// Nil: it is not there.
+    func list(_ name: String) throws(AdminError) -> [String]? {
+        guard let value = values[name] else { return nil }
+        if case .list(let list) = value { return list }
+        throw .malformed("The field '\(name)' must be an array of strings.")
+    }
+
+    func nodeIDs(_ name: String) throws(AdminError) -> [UInt64] {
+        guard case .numbers(let ids) = values[name], ids.allSatisfy({ (1...UInt64(Int64.max)).contains($0) }) else {
+            throw .malformed("The field '\(name)' must be an array of at least one node id.")
+        }
+        guard Set(ids).count == ids.count else { throw .malformed("A node is listed twice in '\(name)'.") }
+        return ids
+    }
+
+    /// A length of time of at most a century, which can be added to any date. Nil: it is not there.
+    func milliseconds(_ name: String) throws(AdminError) -> UInt64? { try number(name, in: 0...3_153_600_000_000) }
+
+    /// For the audit of a request that has no secrets.
+    var summary: String {
+        let parts = values.map { name, value -> String in
+            let text: String =
+                switch value {
+                case .integer(let number): "\(number)"
+                case .text(let text): text
+                case .flag(let flag): "\(flag)"
+                case .counts(let counts): counts.map { "\($0.key):\($0.value)" }.sorted().joined(separator: ",")
+                case .list(let list): list.joined(separator: ",")
+                case .other(isNull: true): "none"
+                case .texts, .numbers, .other: "…"
+                }
+            return "\(name)=\(text)"
+        }
+        return parts.sorted().joined(separator: " ")
     }
 
     /// One of a few words. Nil: it is not there.
@@ -88,7 +141,8 @@ package struct RequestFields {
         switch values[name] {
         case .flag(let flag): return flag
         case nil: return nil
-        case .integer, .text, .texts, .other: throw .malformed("The field '\(name)' must be true or false, without quotes.")
+        case .integer, .text, .texts, .counts, .list, .numbers, .other:
+            throw .malformed("The field '\(name)' must be true or false, without quotes.")
         }
     }
 
@@ -97,7 +151,7 @@ package struct RequestFields {
         switch values[name] {
         case .integer(let number) where range.contains(number): return number
         case nil: return nil
-        case .integer, .text, .flag, .texts, .other:
+        case .integer, .text, .flag, .texts, .counts, .list, .numbers, .other:
             throw .malformed(
                 "The field '\(name)' must be a number from \(range.lowerBound) to \(range.upperBound), without quotes.")
         }

@@ -6,7 +6,7 @@ package struct LagDocument: Codable, Sendable, Equatable {
         package var status: String
         package var appliedIndex: UInt64?
         package var lagEntries: UInt64?
-        /// In milliseconds; only the leader knows it of the others.
+        /// In milliseconds.
         package var lagMs: UInt64?
 
     }

@@ -12,6 +12,16 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         }
     }
 
+    /// What a member is for. Unlike its role, no election changes it.
+    package enum Duty: String, Codable, Sendable, CaseIterable {
+        case voter
+        /// A learner in a site that has voters.
+        case spare
+        /// A learner in a site that has none.
+        case standby
+        case reader
+    }
+
     package struct Node: Codable, Sendable, Equatable {
         package var id: UInt64
         package var address: String
@@ -28,6 +38,15 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var problems: [Problem]?
         /// Why the node that answers has no connection to it.
         package var connectionError: String?
+        /// Site and duty are nil before there is a cluster, and from a node of an earlier release.
+        package var site: String?
+        package var duty: Duty?
+        package var zone: String?
+        /// Both are nil unless they are true.
+        package var draining: Bool?
+        package var slow: Bool?
+        /// From the node that answers.
+        package var roundTripMs: UInt64?
 
         package init(
             id: UInt64, address: String, role: String, status: String, appliedIndex: UInt64?, lagEntries: UInt64?,
@@ -114,6 +133,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var unnamed: Int
         /// Orphans that wait for an operator's decision. Nil from a node of an earlier release.
         package var held: Int?
+        /// In the whole cluster, by a promotion. Nil: none.
+        package var lost: UInt64?
         package var repaired: UInt64
         package var repairedBytes: UInt64
         package var damagedBlocks: UInt64
@@ -166,6 +187,11 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var quotasNearLimit: [QuotaDocument]?
     package var coordination: CoordinationDocument?
     package var outside: OutsideDocument?
+    package var sites: [SiteDocument]?
+    /// Other clusters that were promoted from the same predecessor. Nil: none is known.
+    package var rivalClusters: [String]?
+    /// Nil without a plan.
+    package var autopilot: AutopilotDocument?
 
     package init(
         clusterId: String?, nodeId: UInt64, state: String, reason: String?, leaderId: UInt64?, term: UInt64,

@@ -84,6 +84,8 @@ package struct LostObjectDocument: Codable, Sendable, Equatable {
     package var versionId: String?
     package var uploadId: String?
     package var partNumber: UInt16?
+    /// When it was written. Only reports of promotions have it.
+    package var modified: String?
 
     package init(bucket: String, key: String, size: UInt64) {
         self.bucket = bucket

@@ -44,7 +44,9 @@ struct AdminClient: Sendable {
                 throw Self.failure(answer, at: endpoint)
             }
             // Released servers answer an unknown route with these words and no code of its own.
-            if answer.status == 404, document.message.hasPrefix("There is no such page") {
+            if answer.status == 404,
+                ["There is no such page", "There is no such path"].contains(where: { document.message.hasPrefix($0) })
+            {
                 document.message = "The node at \(endpoint) runs an older release, which lacks this command. Upgrade it first."
             }
             // Such a node has done nothing; another one may be able to.

@@ -101,6 +101,9 @@ struct BucketArgument: ExpressibleByArgument {
 }
 
 extension String {
+    /// The parts between commas. Empty ones are kept, so that they are refused.
+    var listItems: [String] { split(separator: ",", omittingEmptySubsequences: false).map { String($0.drop { $0 == " " }) } }
+
     /// Quoted, for a command that the operator may paste into a shell.
     var shellWord: String {
         let quoted = { (escapes: [Unicode.Scalar: String]) in unicodeScalars.map { escapes[$0] ?? String($0) }.joined() }

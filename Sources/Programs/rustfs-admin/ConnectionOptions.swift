@@ -39,7 +39,7 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Timeout in seconds. (default: 60; 3600 to add, replace or deeply verify nodes; 86400 for snapshots, rewinds and work on outside stores)",
+            "Timeout in seconds. (default: 60; 3600 to add, replace or deeply verify nodes, and to switch or promote sites; 86400 for snapshots, rewinds and work on outside stores)",
             valueName: "seconds"))
     var timeout: Int?
 

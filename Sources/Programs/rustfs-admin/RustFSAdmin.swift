@@ -17,7 +17,8 @@ struct RustFSAdmin: AsyncParsableCommand {
             """,
         version: Version.ofBuild,
         subcommands: [
-            MetadataCommands.self, BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
+            MetadataCommands.self, AutopilotCommands.self, SiteCommands.self, TenantCommands.self,
+            BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
             StoreCommands.self, LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self,
             KeyCommands.self, PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
         ]
@@ -39,7 +40,7 @@ struct MetadataCommands: ParsableCommand {
         commandName: "metadata", abstract: "Inspect and manage the members of the cluster and their state.",
         subcommands: [
             Status.self, Lag.self, Verify.self, AddNode.self, RemoveNode.self, ReplaceNode.self, ChangeAddress.self,
-            TransferLeadership.self, SnapshotCommands.self,
+            TransferLeadership.self, Drain.self, SnapshotCommands.self,
         ])
 }
 

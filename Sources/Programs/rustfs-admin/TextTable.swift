@@ -75,6 +75,8 @@ enum Amount {
 
     static func count(_ count: some BinaryInteger, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
+    static func nodes(_ ids: [UInt64]) -> String { ids.isEmpty ? "–" : ids.map { "\($0)" }.joined(separator: ",") }
+
     private static func rounded(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
 
     static func orUnknown(_ value: (some CustomStringConvertible)?) -> String { value.map { "\($0)" } ?? "–" }

@@ -22,5 +22,5 @@ extension AdminError {
 }
 
 extension EngineError {
-    var sentence: String { "\(detail.prefix(1).uppercased())\(detail.dropFirst())\(detail.last == "." ? "" : ".")" }
+    var sentence: String { detail.asSentence }
 }

@@ -1,3 +1,4 @@
+import AdminAPI
 import AdminDocuments
 import BodyReplication
 import MetadataState
@@ -41,5 +42,26 @@ extension ClusterStatusDocument {
         store = Store(
             damage: status.store.health.damage, checking: status.store.isChecking,
             checkedMsAgo: status.store.millisecondsSinceCheck, rebuilds: status.store.rebuildCount)
+        self.bodies.lost = bodies.lostCount > 0 ? UInt64(bodies.lostCount) : nil
+    }
+
+    /// Everyone may read the status, so tokens and tenants stay out of it.
+    mutating func addTopology(_ status: RaftNodeStatus, at time: UInt64) {
+        let votingSites = Set(status.peers.filter { $0.role != .learner }.map(\.profile.site))
+        for (place, peer) in status.peers.enumerated() where peer.role != .none {
+            let profile = peer.profile
+            let learnerDuty: Duty = profile.role == .reader ? .reader : votingSites.contains(profile.site) ? .spare : .standby
+            nodes[place].duty = peer.role == .learner ? learnerDuty : .voter
+            nodes[place].site = profile.site
+            nodes[place].zone = profile.zone.isEmpty ? nil : profile.zone
+            nodes[place].draining = peer.isDraining ? true : nil
+            nodes[place].slow = peer.isMarkedSlow ? true : nil
+            nodes[place].roundTripMs = peer.id == status.node ? nil : peer.roundTripMilliseconds
+        }
+        let all = SiteDocument.all(of: nodes, plan: status.topology.plan?.voters)
+        sites = all
+        if status.topology.plan != nil {
+            autopilot = AutopilotDocument(status.topology, status.autopilot, sites: all, at: time)
+        }
     }
 }

@@ -34,7 +34,7 @@ final class AdminAudit: Sendable {
         var metadata: Logger.Metadata = [
             "action": "\(event.action)", "by": "\(caller?.description ?? "nobody")",
             "from": "\(NetworkAddress.text(request.remoteAddress))",
-            "path": "\(request.target.prefix { $0 != "?" && $0 != "#" }.prefix(128))", "outcome": "\(outcome)",
+            "path": "\(request.loggedPath)", "outcome": "\(outcome)",
         ]
         if outcome == AdminHosts.refusalCode {
             metadata["host"] = "\(request.headers["Host"].joined(separator: ", ").prefix(128))"

@@ -46,7 +46,7 @@ extension AdminCredentials {
     }
 
     /// The scheme's name is in any case (RFC 9110, section 11.1).
-    private static func bearer(_ field: String) -> [UInt8]? {
+    static func bearer(_ field: String) -> [UInt8]? {
         let parts = field.split(separator: " ", maxSplits: 1)
         guard parts.count == 2, parts[0].lowercased() == "bearer" else { return nil }
         return Array(parts[1].utf8)

@@ -44,6 +44,7 @@ enum AdminCaller: Sendable, Equatable {
     case local
     /// Signed in to the console, with this ARN.
     case console(String)
+    case joinToken(id: String, hash: [UInt8])
 
     var description: String {
         switch self {
@@ -51,6 +52,7 @@ enum AdminCaller: Sendable, Equatable {
         case .certificate(let subject): "certificate \(subject)"
         case .local: "local"
         case .console(let principal): principal
+        case .joinToken(let id, _): "join token \(id)"
         }
     }
 }

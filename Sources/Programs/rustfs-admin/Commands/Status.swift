@@ -24,18 +24,28 @@ struct Status: AdminCommand {
             if let line = operation.snapshotProgress { lines.append("Node \(operation.newNode ?? operation.node): \(line)") }
         }
         lines.append("")
-        var table = TextTable([
+        let hasPlaces = status.nodes.contains { node in
+            (node.site ?? SiteDocument.defaultName) != SiteDocument.defaultName || node.zone != nil || node.duty == .reader
+        }
+        var columns: [(title: String, alignment: TextTable.Alignment)] = [
             ("ID", .right), ("ADDRESS", .left), ("ROLE", .left), ("STATUS", .left), ("APPLIED", .right), ("LAG", .right),
             ("LAG MS", .right), ("BODIES MISSING", .right),
-        ])
+        ]
+        if hasPlaces { columns += [("SITE", .left), ("ZONE", .left), ("DUTY", .left)] }
+        var table = TextTable(columns)
         for node in status.nodes {
             let missing = node.bodiesMissing.map { "\($0) (\(Amount.bytes(node.bodiesMissingBytes ?? 0)))" }
-            table.add([
+            let place: [String] = [node.site ?? "–", node.zone ?? "–", node.duty?.rawValue ?? "–"]
+            let cells: [String] = [
                 "\(node.id)", node.address, node.role, node.status, Amount.orUnknown(node.appliedIndex),
                 Amount.orUnknown(node.lagEntries), Amount.orUnknown(node.lagMs), Amount.orUnknown(missing),
-            ])
+            ]
+            table.add(hasPlaces ? cells + place : cells)
         }
         lines += table.lines
+        lines += status.nodes.filter { $0.draining == true }.map { "Node \($0.id) is draining." }
+        lines += status.nodes.filter { $0.slow == true }.map { "Node \($0.id) is marked as slow." }
+        lines += SiteCommands.warnings(rivals: status.rivalClusters)
         let problems = status.nodes.flatMap { node in
             (node.problems ?? []).map { "Node \(node.id), \($0.code): \($0.message)" }
                 + (node.connectionError.map { ["Node \(node.id), no connection to \($0)"] } ?? [])
@@ -46,6 +56,8 @@ struct Status: AdminCommand {
             "",
             "Large objects of node \(status.nodeId): \(bodies.missing) missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned, \(bodies.repaired) repaired (\(Amount.bytes(bodies.repairedBytes))), \(bodies.damagedBlocks) blocks damaged, \(bodies.repairedBlocks) of them repaired",
         ]
+        if let lost = bodies.lost, lost > 0 { lines.append("Large bodies lost in a promotion: \(lost)") }
+        if let autopilot = status.autopilot { lines += [""] + autopilot.summary }
         if let outside = status.outside { lines += [""] + outside.lines }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines

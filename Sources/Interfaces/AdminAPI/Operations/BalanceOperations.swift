@@ -1,0 +1,37 @@
+import AdminDocuments
+import NIOHTTP1
+import Raft
+import ReplicaCore
+
+extension AdminRoute {
+    static let drain = topologyCommand("/metadata/nodes/{id}/drain", action: "drain") { call, _ throws(AdminError) in
+        .changeTopology(.drain(NodeID(try call.nodeID())))
+    }
+
+    static let undrain = AdminRoute(.DELETE, drain.path, action: "undo-drain") { call throws(AdminError) in
+        try await call.applied(.changeTopology(.undrain(NodeID(try call.nodeID()))))
+    }
+
+    static let listTenants = AdminRoute(.GET, "/tenants", action: "list-tenants") { call throws(AdminError) in
+        AdminJSON.encode(await call.tenants())
+    }
+
+    static let setTenant = topologyCommand("/tenants", action: "set-tenant", fields: TenantDocument.kinds + ["weight"]) {
+        _, fields throws(AdminError) in
+        var labels: [String] = []
+        for kind in TenantDocument.kinds {
+            guard let name = try fields.textIfAny(kind) else { continue }
+            guard !name.isEmpty, name != "*", !name.hasPrefix("arn:"), name.utf8.allSatisfy({ (0x20..<0x7F).contains($0) })
+            else {
+                throw .malformed("The \(kind) must be one name in printable ASCII, not an ARN or a pattern.")
+            }
+            labels.append("\(kind):\(name)")
+        }
+        guard labels.count == 1 else { throw .malformed("Specify exactly one of 'user', 'role' and 'bucket'.") }
+        if fields.isNull("weight") { return .changeTopology(.setTenantWeight(labels[0], nil)) }
+        guard let weight = try fields.number("weight", in: 1...UInt64(Topology.tenantWeightMax)) else {
+            throw .malformed("The field 'weight' is missing; null restores the default.")
+        }
+        return .changeTopology(.setTenantWeight(labels[0], UInt32(weight)))
+    }
+}

@@ -1,0 +1,44 @@
+import AdminDocuments
+import NIOHTTP1
+import ReplicaCore
+
+extension AdminRoute {
+    /// A POST that becomes one command. Its body goes into the audit only once it has proved valid.
+    static func topologyCommand(
+        _ path: String, action: String, fields names: [String] = [],
+        _ make: @escaping @Sendable (AdminCall, RequestFields) async throws(AdminError) -> OperatorCommand
+    ) -> AdminRoute {
+        AdminRoute(
+            .POST, path, action: action, hasBody: true,
+            event: { call, answer in
+                guard answer != nil, let fields = try? RequestFields(call.body, known: names) else { return nil }
+                return AuditEvent(action: action, target: fields.summary, isCommand: true)
+            }
+        ) { call throws(AdminError) in
+            try await call.applied(try await make(call, try RequestFields(call.body, known: names)))
+        }
+    }
+}
+
+extension AdminCall {
+    /// A new cluster is ready a moment before its leader has raised the version.
+    private static let upgradeMillisecondsMax: UInt64 = 3000
+
+    /// Like `done`, but this node's next answers show the result.
+    func applied(_ command: OperatorCommand) async throws(AdminError) -> [UInt8] {
+        if case .changeTopology(let change) = command, let defect = change.defect {
+            throw AdminError(TopologyRefusal(.invalid, defect))
+        }
+        let (cluster, timeout) = (try self.cluster, try timeoutMilliseconds())
+        let end = ContinuousClock.now + .milliseconds(min(timeout, Self.upgradeMillisecondsMax))
+        var outcome = await cluster.perform(command, timeoutMilliseconds: timeout)
+        while case .refused(.topology(let refusal)) = outcome, refusal.kind == .notUpgraded, ContinuousClock.now < end {
+            do { try await Task.sleep(for: .milliseconds(250)) } catch { break }
+            outcome = await cluster.perform(command, timeoutMilliseconds: timeout)
+        }
+        _ = try outcome.success()
+        // The command is done even if this node has lost the leader since.
+        try? await cluster.catchUp()
+        return AdminJSON.encode(OutcomeDocument.done)
+    }
+}
