@@ -13,8 +13,11 @@ groups:
             No responding node knows of a leader. Writes and linearizable reads fail until a majority of the voters reconnects.
             See docs/operations/lose-the-quorum.md
 
+      # The quorum does not depend on learners: see MetadataLearnerDown.
       - alert: MetadataNodeDown
-        expr: up{job="rustfs-metadata"} == 0
+        expr: >-
+          up{job="rustfs-metadata"} == 0
+          unless on (job, instance) last_over_time(rustfs_metadata_raft_is_learner{job="rustfs-metadata"}[4d]) == 1
         for: 30s
         labels:
           severity: critical
@@ -25,7 +28,7 @@ groups:
             See docs/operations/lose-a-node.md
 
       - alert: MetadataNodeNotReady
-        expr: rustfs_metadata_ready{job="rustfs-metadata"} == 0
+        expr: rustfs_metadata_ready{job="rustfs-metadata"} == 0 unless rustfs_metadata_superseded{job="rustfs-metadata"} == 1
         for: 2m
         labels:
           severity: warning
@@ -60,8 +63,12 @@ groups:
             It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
             See docs/operations/users.md#users-are-rejected
 
+      # Under load, a far voter always has many entries in flight.
       - alert: MetadataHighLag
-        expr: rustfs_metadata_replication_lag_entries{job="rustfs-metadata"} > 1000
+        expr: >-
+          rustfs_metadata_replication_lag_entries{job="rustfs-metadata"} > 1000
+          unless rustfs_metadata_replication_lag_seconds{job="rustfs-metadata"} < 2
+          unless on (job, instance, node) rustfs_metadata_node_info{job="rustfs-metadata", duty!="voter"}
         for: 1m
         labels:
           severity: warning
@@ -71,9 +78,12 @@ groups:
             The node does not count towards the quorum for new writes until it catches up.
             See docs/operations/admin.md#check-the-status
 
+      # A write at a far node takes up to two round trips.
       - alert: MetadataHighWriteLatency
         expr: >-
-          histogram_quantile(0.99, sum by (job, le) (rate(rustfs_metadata_write_latency_seconds_bucket{job="rustfs-metadata"}[1m]))) > 0.1
+          histogram_quantile(0.99, sum by (job, le) (rate(rustfs_metadata_write_latency_seconds_bucket{job="rustfs-metadata"}[1m])))
+          > 0.1 + 2 * max by (job) (rustfs_metadata_site_round_trip_seconds{job="rustfs-metadata"}
+            or 0 * rustfs_metadata_write_latency_seconds_bucket{job="rustfs-metadata", le="+Inf"})
         for: 5m
         labels:
           severity: warning
@@ -86,6 +96,7 @@ groups:
       - alert: MetadataSlowLog
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(rustfs_metadata_log_write_duration_seconds_bucket{job="rustfs-metadata"}[1m]))) > 0.1
+          unless on (job, instance) rustfs_metadata_raft_is_learner{job="rustfs-metadata"} == 1
         for: 5m
         labels:
           severity: warning
@@ -357,3 +368,125 @@ groups:
           description: >-
             A data directory was cloned or rolled back, so deletion has stopped.
             See docs/operations/outside-store.md#a-data-directory-was-cloned-or-rolled-back
+
+      - alert: MetadataSiteLag
+        expr: >-
+          max by (job, site) (rustfs_metadata_site_lag_seconds{job="rustfs-metadata"}
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1) > 10
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Site {{ $labels.site }} is {{ $value | humanizeDuration }} behind"
+          description: >-
+            Promoting it now would lose the writes of that time. Check the link and the site's disks.
+            See docs/operations/sites.md
+
+      - alert: MetadataSiteSilent
+        expr: >-
+          max by (job, site) (rustfs_metadata_site_silent{job="rustfs-metadata"}
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Site {{ $labels.site }} is not responding"
+          description: >-
+            It receives no writes, and holds back upgrades and deletion from outside stores until it returns or is removed.
+            See docs/operations/sites.md
+
+      - alert: MetadataLearnerDown
+        expr: >-
+          max by (job, node, duty) (rustfs_metadata_node_info{job="rustfs-metadata", duty=~"spare|standby"}
+          and on (job, instance, node) rustfs_metadata_node_problem{job="rustfs-metadata", problem="silent"} == 1
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1
+          unless on (job, instance, site) rustfs_metadata_site_silent{job="rustfs-metadata"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }}, a {{ $labels.duty }}, is not responding"
+          description: >-
+            The quorum does not depend on it, but it cannot take over from a voter.
+            See docs/operations/lose-a-node.md
+
+      - alert: MetadataNoSpare
+        expr: >-
+          max by (job, site) (rustfs_metadata_site_spares{job="rustfs-metadata"} == 0
+          and rustfs_metadata_site_planned_voters{job="rustfs-metadata"} > 0
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1)
+        for: 30m
+        labels:
+          severity: info
+        annotations:
+          summary: "Site {{ $labels.site }} has no healthy spare"
+          description: >-
+            The autopilot cannot replace a voter there. Join another member.
+            See docs/operations/autopilot.md
+
+      - alert: MetadataPlanNotMet
+        expr: >-
+          max by (job) (rustfs_metadata_autopilot_plan_unmet{job="rustfs-metadata"}
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The voters do not match the autopilot's plan"
+          description: >-
+            `rustfs-admin autopilot status` says what it is waiting for.
+            See docs/operations/autopilot.md
+
+      - alert: MetadataNodeSlow
+        expr: >-
+          max by (job, node) (rustfs_metadata_node_slow{job="rustfs-metadata"}
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }} is marked as slow"
+          description: >-
+            Its disk or processor was much slower than those of the other voters.
+            See docs/operations/balance.md#slow-leaders
+
+      - alert: MetadataTenantsThrottled
+        expr: rate(rustfs_metadata_gate_throttled_requests_total{job="rustfs-metadata"}[2m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} is overloaded and throttles tenants"
+          description: >-
+            `rustfs-admin tenant list` on that node shows who gets SlowDown.
+            See docs/operations/balance.md#tenants
+
+      - alert: MetadataBodiesLost
+        expr: max by (job) (rustfs_metadata_bodies_lost{job="rustfs-metadata"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} large bodies were lost in a promotion"
+          description: >-
+            Their objects cannot be read. Rejoin a node of the old site, or replace or delete the objects.
+            See docs/operations/lost-bodies.md
+
+      - alert: MetadataSuperseded
+        expr: rustfs_metadata_superseded{job="rustfs-metadata"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
+          description: >-
+            Other nodes were promoted, and this one no longer serves. Move its clients, and rejoin it.
+            See docs/operations/sites.md
+
+      - alert: MetadataRivalCluster
+        expr: max by (job) (rustfs_metadata_rival_clusters{job="rustfs-metadata"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two sites were promoted"
+          description: >-
+            Both clusters accept writes, and their data is diverging. Keep one, and rejoin the nodes of the other.
+            See docs/operations/sites.md

@@ -10,6 +10,10 @@ extension MetricSample {
         gauge(name, help, Double(value), labels: labels)
     }
 
+    static func flag(_ name: String, _ help: String, _ isSet: Bool, labels: [(String, String)] = []) -> Self {
+        gauge(name, help, isSet ? 1.0 : 0.0, labels: labels)
+    }
+
     static func counter(_ name: String, _ help: String, _ value: some BinaryInteger, labels: [(String, String)] = []) -> Self {
         MetricSample(name: "rustfs_metadata_\(name)_total", help: help, kind: .counter, labels: labels, value: Double(value))
     }

@@ -32,6 +32,10 @@ extension PrometheusMetricsFactory {
             samples += Self.samples(of: status.load)
             samples += Self.samples(of: status.store)
             samples += Self.samples(of: engine.keeper.status)
+            samples += engine.document(of: status).siteSamples
+            let stop = await engine.node.reasonOfStop()
+            let isSuperseded = if case .superseded = stop { true } else { false }
+            samples.append(.flag("superseded", "1 if a promotion has superseded this node's cluster.", isSuperseded))
             for peer in status.peers {
                 let labels = [("node", "\(peer.id)")]
                 samples.append(
@@ -115,6 +119,7 @@ extension PrometheusMetricsFactory {
                 "bodies_repaired", "Bodies fetched from peers because they were missing or damaged.",
                 bodies.counts.repairedBodies),
             .counter("bodies_repaired_bytes", "Total size of the repaired bodies in bytes.", bodies.counts.repairedBytes),
+            .counter("bodies_imported_bytes", "Bytes of bodies received from other sites.", bodies.importedByteCount),
             .counter("bodies_damaged_blocks", "Blocks found damaged.", bodies.counts.damagedBlocks),
             .counter("bodies_repaired_blocks", "Blocks rewritten from a peer's copy.", bodies.counts.repairedBlocks),
             .counter("bodies_verified_bytes", "Bytes that the scrub has verified.", bodies.counts.verifiedBytes),
