@@ -14,6 +14,9 @@ static const console_page pages[] = {
     {"app.js", (const unsigned char[]){
 #embed "pages/app.js"
     , 0}},
+    {"autopilot.js", (const unsigned char[]){
+#embed "pages/autopilot.js"
+    , 0}},
     {"bucket-list.js", (const unsigned char[]){
 #embed "pages/bucket-list.js"
     , 0}},
@@ -76,6 +79,9 @@ static const console_page pages[] = {
     , 0}},
     {"policies.js", (const unsigned char[]){
 #embed "pages/policies.js"
+    , 0}},
+    {"sites.js", (const unsigned char[]){
+#embed "pages/sites.js"
     , 0}},
     {"stores.js", (const unsigned char[]){
 #embed "pages/stores.js"

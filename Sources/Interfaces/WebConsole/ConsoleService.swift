@@ -127,6 +127,9 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             try await authorize(.administerCluster, request)
             guard let controls = settings.controls else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await controls.stores()))
+        case (.GET, "api/tenants"):
+            try await authorize(.administerCluster, request)
+            return .respond(HTTPResponse(json: await admin.tenantList()))
         case (.GET, "api/overview"):
             let viewer = try await authorize(.viewCluster, request)
             var summary = await settings.controls?.summary()
@@ -135,7 +138,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             let overview = Overview(
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
                 reservedBytes: settings.reservedByteCount, masterKeyMissing: authority.iam.isMasterKeyMissing,
-                bodiesHeld: settings.heldBodyCount(), time: now,
+                bodiesHeld: settings.heldBodyCount(), throttledRequests: admin.throttledRequestCount, time: now,
                 history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle, outside: summary?.outside,
                 quotasNearLimit: allows(.administerCluster, to: viewer, in: request) ? summary?.quotasNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
@@ -202,6 +205,7 @@ private struct Overview: Encodable {
     var reservedBytes: Int
     var masterKeyMissing: Bool
     var bodiesHeld: Int
+    var throttledRequests: UInt64
     var time: Int
     var history: [RequestHistory.Point]
     var lifecycle: LifecycleDocument?

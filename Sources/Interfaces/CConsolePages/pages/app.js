@@ -1,6 +1,7 @@
 // Shows the page that the address names. A page is a function of (parameters, signal); the signal tells that it was left.
 import {group, groups, keyRights, policies, policy, user, users} from "./access.js";
 import {renewSession, session, setSession} from "./api.js";
+import {autopilot, tenants} from "./autopilot.js";
 import {buckets} from "./buckets.js";
 import {leases, released} from "./coordination.js";
 import {folder} from "./folder.js";
@@ -19,7 +20,7 @@ const sections = [
   {title: "Overview", pages: {cluster}, needs: "may_view"},
   {title: "Buckets", pages: {buckets, folder, object, settings}},
   {title: "Access", pages: {users, user, groups, group, policies, policy, rights: keyRights}},
-  {title: "Operations", pages: {members, snapshots, stores, lifecycle, quotas, leases, released, audit}, needs: "may_administer"},
+  {title: "Operations", pages: {members, autopilot, snapshots, stores, lifecycle, quotas, tenants, leases, released, audit}, needs: "may_administer"},
 ];
 const firstPage = section => Object.keys(section.pages)[0];
 const main = document.querySelector("main");

@@ -1,10 +1,11 @@
 // Members, snapshots and the audit trail (docs/admin-api.yaml).
 import {admin, api, overview} from "./api.js";
+import {roleOf} from "./sites.js";
 import {ask, button, bytes, card, code, counted, dangerButton, every, failure, field, fill, form, h, note, reload, row, table, tabs, tell, time, update} from "./ui.js";
 
 const pages = [
-  ["Members", "members"], ["Snapshots", "snapshots"], ["Outside stores", "stores"], ["Lifecycle", "lifecycle"], ["Quotas", "quotas"], ["Leases", "leases"],
-  ["Released bodies", "released"], ["Audit trail", "audit"],
+  ["Members", "members"], ["Autopilot", "autopilot"], ["Snapshots", "snapshots"], ["Outside stores", "stores"], ["Lifecycle", "lifecycle"], ["Quotas", "quotas"],
+  ["Tenants", "tenants"], ["Leases", "leases"], ["Released bodies", "released"], ["Audit trail", "audit"],
 ];
 export const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];
 export const toneOf = status => ({healthy: "good", unhealthy: "warning", lagging: "warning"})[status] ?? "bad";
@@ -26,12 +27,12 @@ export async function members(_, signal) {
   let status = (await overview()).node.cluster;
   if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/operations/change-size.md to turn it into a cluster."))];
   const place = h("div.card");
-  const cells = node => [`Node ${node.id}`, node.address, node.role, h(`span.${toneOf(node.status)}`, node.status), row(
+  const cells = node => [`Node ${node.id}`, node.address, node.site, roleOf(node), h(`span.${toneOf(node.status)}`, node.status), row(
     node.role === "follower" && node.status === "healthy" && button("Make leader", async () => {
       await admin("POST", "/metadata/leadership", {to: node.id});
       tell(`Node ${node.id} is now the leader.`);
     }),
-    replaceButton(node, status, "Replace"),
+    node.role !== "learner" && replaceButton(node, status, "Replace"),
     dangerButton(
       "Remove", `Remove node ${node.id}`,
       `The node stops and cannot rejoin with its data. ${outlook(spareCount(status.nodes.filter(other => other !== node)))}`,
@@ -39,7 +40,7 @@ export async function members(_, signal) {
   function draw({cluster}) {
     const {operation, nodes} = (status = cluster);
     update(
-      place, table(["Member", "Address.wide", "Role", "State", "[Actions]"], nodes.map(cells)),
+      place, table(["Member", "Address.wide", "Site.wide", "Role", "State", "[Actions]"], nodes.map(cells)),
       operation && h("p.warning", `In progress: ${operation.kind} node ${operation.node}, ${operation.step}.`.replaceAll("_", " "),
         operation.snapshot_bytes ? ` ${Math.floor(100 * operation.snapshot_sent_bytes / operation.snapshot_bytes)}% of the snapshot has been sent.` : ""));
   }

@@ -1,8 +1,10 @@
 // The cluster as this node sees it, what is wrong with it, and the last hour.
 import {overview, session} from "./api.js";
+import {autopilotProblems, tenantProblems} from "./autopilot.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {quotaProblems} from "./quotas.js";
+import {roleOf, seconds, siteGroups, siteProblems} from "./sites.js";
 import {storeProblems} from "./stores.js";
 import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
 
@@ -10,7 +12,7 @@ const perSecond = value => `${number(value)}/s`;
 const charts = [
   ["Requests", perSecond, {requests: "now"}],
   ["Errors", perSecond, {failed: "5xx", refused: "4xx"}],
-  ["Latency", seconds => `${number(seconds * 1000)} ms`, {median: "median", p99: "p99"}],
+  ["Latency", value => `${number(value * 1000)} ms`, {median: "median", p99: "p99"}],
   ["Bytes at the S3 endpoint", value => `${bytes(value)}/s`, {bytes_received: "in", bytes_sent: "out"}],
 ];
 
@@ -20,9 +22,13 @@ export async function cluster(_, signal) {
   async function look() {
     const state = await overview(history.at(-1)?.time ?? 0);
     history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
-    const found = [...problems(state, history), ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit)];
+    const {sites, autopilot} = state.node.cluster ?? {};
+    const found = [
+      ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state),
+      ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit),
+    ];
     update(health, found.length ? found : allIsWell(state.node.cluster));
-    update(picture, nodes(state));
+    update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`));
     update(plots, charts.map(each => chart(...each, history)));
     return state.node;
   }
@@ -51,11 +57,11 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   if (master_key_missing) {
     yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("users"));
   }
-  if (status?.leader_id && status.nodes.some(node => toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
+  if (status?.leader_id && status.nodes.some(node => node.role !== "learner" && toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
     yield note("warning", "The cluster is working, but will stop if one more node fails");
   }
   for (const node of status?.nodes ?? []) {
-    const replace = session.may_administer && status.leader_id && row(replaceButton(node, status, `Replace node ${node.id}`));
+    const replace = session.may_administer && status.leader_id && node.role !== "learner" && row(replaceButton(node, status, `Replace node ${node.id}`));
     const codes = (node.problems ?? []).map(problem => problem.code);
     const connection = node.connection_error && h("p", `No connection to ${node.connection_error}`);
     // These have notes of their own.
@@ -64,7 +70,9 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
     if (others.length) {
       yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("monitor"));
     }
-    if (codes.includes("silent")) {
+    if (codes.includes("silent") && node.role === "learner") {
+      yield note("warning", `Node ${node.id} is not responding`, h("p", `It is a ${roleOf(node)}, so the quorum does not depend on it.`), connection);
+    } else if (codes.includes("silent")) {
       yield note(
         "bad", `Node ${node.id} is not responding`, h("p", `Start it again at ${node.address}. It will catch up automatically. If its disk is lost, replace it.`), connection,
         code("systemctl start rustfs-metadata"), replace, guide("lose-a-node"));
@@ -73,6 +81,12 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
     } else if (node.status === "lagging") {
       yield note("warning", `Node ${node.id} is behind`, h("p", "If this persists, check its disk and network."), code("rustfs-admin metadata lag"));
     }
+  }
+  if (status?.bodies.lost) {
+    yield note("bad", `${counted(status.bodies.lost, "large body was", "large bodies were")} lost in a promotion`, h("p", "Their objects cannot be read until a node of the old site rejoins."), code("rustfs-admin site lost"), guide("lost-bodies"));
+  }
+  if (status?.rival_clusters) {
+    yield note("bad", "Two sites were promoted", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and rejoin the nodes of the other.`), guide("sites"));
   }
   if (bodies_held) {
     yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("lose-a-disk"));
@@ -99,12 +113,16 @@ function nodes({node: {cluster: status, not_ready}, disk_free_bytes, master_key_
   const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
   const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
   if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
-  const member = node => box(`Node ${node.id} · ${node.role}`, node.status, [
+  const member = node => box(`Node ${node.id} · ${roleOf(node)}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
+    ["Zone", node.zone], ["Marked as", [node.draining && "draining", node.slow && "slow"].filter(Boolean).join(", ")],
+    node.lag_ms !== undefined && ["Lag", seconds(node.lag_ms)],
     node.applied_index !== undefined && ["Log applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
-    node.bodies_missing !== undefined && toneOf(node.status) !== "bad" && ["Large objects", node.bodies_missing ? `${number(node.bodies_missing)} pending (${bytes(node.bodies_missing_bytes)})` : "all present"],
+    node.bodies_missing !== undefined && node.duty !== "reader" && toneOf(node.status) !== "bad" && ["Large objects", node.bodies_missing ? `${number(node.bodies_missing)} pending (${bytes(node.bodies_missing_bytes)})` : "all present"],
     space(node.disk_free_bytes),
   ]);
+  // More than five nodes do not fit side by side.
+  if (status.sites?.some(site => site.name !== "default" || status.nodes.length > 5)) return siteGroups(status, member);
   return [true, false].map(leads => status.nodes.filter(node => (node.id === status.leader_id) === leads))
     .filter(tier => tier.length).map(tier => h("div.tier", tier.map(member)));
 }
