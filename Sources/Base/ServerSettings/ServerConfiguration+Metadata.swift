@@ -13,7 +13,13 @@ struct MetadataKeys {
 
     init(reading section: ConfigurationSection, dataDirectory: String) {
         engineType = section.value("engine_type", .choice(), default: .local, environment: "RUSTFS_ENGINE_TYPE")
-        replication = section.optionalSection("replication") { ReplicationKeys(reading: $0, dataDirectory: dataDirectory) }
+        let read = { (keys: ConfigurationSection) in ReplicationKeys(reading: keys, dataDirectory: dataDirectory) }
+        if JoinKeys.isRequested(section) || JoinKeys.hasJoined(dataDirectory) {
+            replication = section.section("replication", read) as ReplicationKeys
+        } else {
+            replication = section.optionalSection("replication", read)
+        }
+        if let replication, replication.join.isUsed, !engineType.isGiven { engineType.value = .replicated }
         (kvPath, indexPath, mxPath) = section.section("local") { section in
             (
                 section.value(
@@ -41,6 +47,14 @@ struct MetadataKeys {
         if engineType.value == .replicated, replication == nil {
             reader.report(about: engineType, "is 'replicated', but the metadata.replication section is missing")
         }
+        if engineType.value == .local, let url = replication?.join.url {
+            reader.report(about: url, "is set, but \(engineType.key) is 'local'")
+        }
+        for flag in ["--site", "--zone", "--advertise-address", "--join-ca-file"]
+        where replication == nil && reader.flags[flag] != nil {
+            reader.report(
+                at: .flag(flag), key: nil, "is only for a node of a cluster: add --join, or configure metadata.replication")
+        }
         if let indexPath {
             reader.report(.note, about: indexPath, "has no effect: the index lives inside the key-value store (kv_path)")
         }
@@ -61,6 +75,9 @@ struct ReplicationKeys {
     var nodesAreMissing: Bool
     var nodeID: Located<UInt64>?
     var joins: Located<Bool>
+    var join: JoinKeys
+    var site: String?
+    var zone: String?
     var electionTimeout: Located<Int>
     var heartbeatInterval: Located<Int>
     var snapshotIntervalSeconds: Int
@@ -88,7 +105,13 @@ struct ReplicationKeys {
         nodes = list?.elements ?? []
         nodesOrigin = list?.origin
         nodesAreMissing = !section.has("nodes")
-        nodeID = section.required("node_id", .nodeID, environment: "RUSTFS_NODE_ID")
+        join = JoinKeys(reading: section, dataDirectory: dataDirectory)
+        nodeID =
+            join.isUsed
+            ? section.optional("node_id", .nodeID, environment: "RUSTFS_NODE_ID")
+            : section.required("node_id", .nodeID, environment: "RUSTFS_NODE_ID")
+        site = section.optional("site", .placeName, environment: "RUSTFS_SITE", flag: "--site")?.value
+        zone = section.optional("zone", .placeName, environment: "RUSTFS_ZONE", flag: "--zone")?.value
         joins = section.value("join", .truth, default: false)
         (
             electionTimeout, heartbeatInterval, snapshotIntervalSeconds, logEntriesMax, logDirectory, snapshotDirectory,
@@ -132,7 +155,8 @@ struct ReplicationKeys {
                 guard let id = node.id, let address = node.address else { return nil }
                 return Replication.Node(id: id.value, address: address.value)
             },
-            nodeID: nodeID?.value ?? 0, joins: joins.value,
+            nodeID: nodeID?.value ?? 0, joins: joins.value, invitation: join.invitation,
+            advertisedAddress: join.advertisedAddress(listeningAt: listenAddress?.value), site: site, zone: zone,
             raft: ServerConfiguration.Raft(
                 electionTimeoutMilliseconds: electionTimeout.value, heartbeatIntervalMilliseconds: heartbeatInterval.value,
                 snapshotIntervalSeconds: snapshotIntervalSeconds, snapshotRateMebibytes: snapshotRate,
@@ -145,14 +169,21 @@ struct ReplicationKeys {
     }
 
     /// Where its peers reach this node.
-    private var ownAddress: NetworkAddress {
-        nodes.first { $0.id?.value == nodeID?.value }?.address?.value ?? NetworkAddress(host: "127.0.0.1", port: 7000)
+    private var ownAddress: NetworkAddress? {
+        nodes.first { $0.id?.value == nodeID?.value }?.address?.value ?? join.address?.value
     }
 
     /// - Parameter isUsed: the engine is replicated, so that there will be peers.
     func check(_ reader: ConfigurationReader, isUsed: Bool) {
-        checkNodes(reader)
-        let addresses = nodes.compactMap(\.address) + [listenAddress].compactMap { $0 }
+        join.check(reader, listeningAt: listenAddress?.value)
+        if join.isUsed {
+            let message = "must be left out: a node that joins by token gets its id and its peers from the cluster"
+            if let nodeID { reader.report(about: nodeID, message) }
+            if let nodesOrigin { reader.report(at: nodesOrigin, key: "\(path).nodes", message) }
+        } else {
+            checkNodes(reader)
+        }
+        let addresses = nodes.compactMap(\.address) + [listenAddress, join.address].compactMap { $0 }
         security.check(reader, addresses: isUsed ? addresses : [])
         guard electionTimeout.value < 3 * heartbeatInterval.value else { return }
         let blamed = electionTimeout.isGiven ? electionTimeout : heartbeatInterval
@@ -185,7 +216,7 @@ struct ReplicationKeys {
                 about: joins,
                 "is true, but no other node is listed: list the members of the cluster, so that this node can respond to them when it is added"
             )
-        } else if nodes.count.isMultiple(of: 2) {
+        } else if nodes.count.isMultiple(of: 2), site == nil {
             reader.report(
                 .warning, at: nodesOrigin, key: key,
                 "has \(nodes.count) nodes: an even number tolerates no more failures than \(nodes.count - 1)")

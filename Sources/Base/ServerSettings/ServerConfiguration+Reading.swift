@@ -68,7 +68,8 @@ extension ServerConfiguration {
         let validTLS = reader.checkTLS(certificate: tls.certificate, privateKey: tls.privateKey)
         let cache = Located(
             value: storage.cachePath, key: "storage.cache_path", origin: reader.origin(of: "storage.cache_path"))
-        metadata.check(reader, otherPaths: stores.isEmpty ? [] : [cache])
+        let mayCache = !stores.isEmpty || metadata.replication?.join.isUsed == true
+        metadata.check(reader, otherPaths: mayCache ? [cache] : [])
         admin.check(reader)
         openID.check(reader)
         console.check(reader, providers: openID.value.providers)
@@ -120,7 +121,10 @@ struct S3Keys {
                 headTimeoutSeconds: section.value("head_timeout_seconds", .integer(1...3600), default: 30).value,
                 idleTimeoutSeconds: section.value("idle_timeout_seconds", .integer(1...86_400), default: 75).value,
                 readTimeoutSeconds: section.value("read_timeout_seconds", .integer(1...3600), default: 60).value,
-                shutdownTimeoutSeconds: section.value("shutdown_timeout_seconds", .integer(0...3600), default: 20).value
+                shutdownTimeoutSeconds: section.value("shutdown_timeout_seconds", .integer(0...3600), default: 20).value,
+                drainSeconds: section.value("drain_seconds", .integer(0...3600), default: 0).value,
+                overloadDelayMilliseconds: section.value("overload_delay_ms", .integer(0...60_000), default: 25).value,
+                overloadWaitMilliseconds: section.value("overload_wait_ms", .integer(0...60_000), default: 2000).value
             )
         }
     }

@@ -86,6 +86,12 @@ extension ServerConfiguration {
         package var readTimeoutSeconds: Int
         /// From the signal to stop until connections with requests in flight are cut.
         package var shutdownTimeoutSeconds: Int
+        /// From the signal to stop until no more connections are accepted. The node is not ready meanwhile.
+        package var drainSeconds: Int
+        /// The queueing delay at which tenants are held to their shares; 0: never.
+        package var overloadDelayMilliseconds: Int
+        /// How long a request beyond its tenant's share waits before it is refused.
+        package var overloadWaitMilliseconds: Int
     }
 
     /// Metrics, health and version for every client that reaches the address, and the operations of administrators.
@@ -202,10 +208,15 @@ extension ServerConfiguration {
         }
 
         package var nodes: [Node]
-        /// This server's own entry in `nodes`.
+        /// This server's own entry in `nodes`. 0, with no `nodes`: it joins by token, or has done so.
         package var nodeID: UInt64
         /// An empty data directory waits to be added to a cluster.
         package var joins: Bool
+        package var invitation: Invitation?
+        /// Where its peers reach a node that joins by token; nil: at the address that it has joined with.
+        package var advertisedAddress: NetworkAddress?
+        package var site: String?
+        package var zone: String?
         package var raft: Raft
         package var readConsistency: DefaultReadLevel
         /// The bound that `.boundedStaleness` promises.
@@ -215,8 +226,8 @@ extension ServerConfiguration {
         package var batchTimeoutMilliseconds: Int
         /// For as long a request waits for a quorum.
         package var requestTimeoutMilliseconds: Int
-        /// Where this node listens for its peers.
-        package var listenAddress: NetworkAddress
+        /// Where this node listens for its peers; nil: at the address that it has joined with.
+        package var listenAddress: NetworkAddress?
         /// The newest rules that this node says it knows; nil: all that it does know.
         package var clusterVersionMax: Int?
         package var bodies: Bodies

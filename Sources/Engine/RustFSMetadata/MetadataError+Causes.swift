@@ -52,6 +52,9 @@ extension MetadataError {
                 .invalidConfiguration,
                 "\(directory) belongs to node \(node) of a cluster: open it as a ReplicatedMetadataEngine (otherwise it would miss what the other nodes have written since)"
             )
+        case let error as JoinFailure: self.init(error.isPassing ? .timeout : .membershipRefused, "\(error)")
+        case RaftNodeError.promotion(let reason): self.init(.membershipRefused, reason)
+        case is CancellationError: self.init(.timeout, "the task was cancelled")
         case EngineOpeningError.lacksStores: self.init(.invalidConfiguration, "\(error)")
         case let error as DirectoryRefusal:
             self.init(error.problem == .damagedMark ? .corruption : .invalidConfiguration, "\(error)")
@@ -139,6 +142,14 @@ extension MetadataError {
         case .tooManyMembers: self.init(.limitExceeded, "the cluster has the maximum number of members")
         case .invalidAddress: self.init(.invalidArgument, "the address is empty, or longer than 255 bytes")
         case .stopped(let reason): self.init(.unavailable, "this node has stopped: \(reason)")
+        case .topology(let refusal):
+            let code: Code =
+                switch refusal.kind {
+                case .invalid, .notFound: .invalidArgument
+                case .conflict, .denied: .membershipRefused
+                case .notUpgraded: .unavailable
+                }
+            self.init(code, refusal.description)
         case .other(let reason): self.init(.membershipRefused, reason)
         }
     }

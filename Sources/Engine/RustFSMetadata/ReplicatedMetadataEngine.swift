@@ -19,23 +19,29 @@ public struct ReplicatedMetadataEngine: MetadataEngine {
     /// The address at which the other nodes reach this one, as `host:port`.
     public let address: String
 
-    private let replicated: ReplicatedEngine
+    let replicated: ReplicatedEngine
     private let nodeID: NodeID
-    private let timeout: Duration
+    let timeout: Duration
 
-    /// Opens the node and starts connecting to its peers. It returns without waiting for a leader.
+    /// Opens the node and starts connecting to its peers. It returns without waiting for a leader, unless it first has to join
+    /// with its ``ClusterConfiguration/invitation``. A reader that has an invitation leaves the cluster when it is closed.
     ///
     /// - Parameter configuration: Must have a ``EngineConfiguration/cluster``. The directory of a ``LocalMetadataEngine``
     ///   becomes the first node of a cluster and keeps all its data, provided that the other nodes start empty.
     /// - Throws: ``MetadataError/Code/invalidConfiguration``; ``MetadataError/Code/inUse`` for the directory or the port;
-    ///   ``MetadataError/Code/corruption``, ``MetadataError/Code/ioError``, ``MetadataError/Code/noSpace``.
+    ///   ``MetadataError/Code/corruption``, ``MetadataError/Code/ioError``, ``MetadataError/Code/noSpace``;
+    ///   ``MetadataError/Code/membershipRefused`` or ``MetadataError/Code/timeout`` if it cannot join.
     public init(_ configuration: EngineConfiguration) async throws(MetadataError) {
         try configuration.check()
-        let cluster = try configuration.checkedCluster()
+        let configured = try configuration.checkedCluster()
         do {
             let lock = try await NIOThreadPool.singleton.runIfActive { try EngineOpening.lock(configuration) }
+            let cluster = try await Admission(configuration).admit(configured)
             let engine = try await EngineOpening.replicated(configuration, cluster)
-            core = EngineCore(engine, configuration, lock, isInCharge: { engine.node.isLeader }) { await engine.close() }
+            core = EngineCore(engine, configuration, lock, isInCharge: { engine.node.isLeader }) {
+                await Admission(configuration).leaveIfReader(engine)
+                await engine.close()
+            }
             replicated = engine
             (nodeID, timeout) = (NodeID(cluster.nodeID), cluster.requestTimeout)
             var own = try NetworkAddress(parsing: cluster.ownAddress, emptyHost: nil)
@@ -80,7 +86,7 @@ public struct ReplicatedMetadataEngine: MetadataEngine {
     private static func tell(
         _ address: String, of node: UInt64, _ engine: ReplicatedEngine, _ timeout: Duration
     ) async throws(MetadataError) {
-        try await carryOut(.changeAddress(NodeID(node), address: Array(address.utf8)), engine, timeout)
+        _ = try await carryOut(.changeAddress(NodeID(node), address: Array(address.utf8)), engine, timeout)
     }
 }
 
@@ -100,10 +106,14 @@ extension ReplicatedMetadataEngine {
     /// - Throws: ``MetadataError/Code/membershipRefused`` or ``MetadataError/Code/busy``. After
     ///   ``MetadataError/Code/outcomeUnknown`` the node may still be added; repeat the call to resume the change.
     public func addNode(_ id: UInt64, address: String) async throws(MetadataError) {
+        try await carryOut(.add(try NodeID(checking: id), address: try Self.checked(address: address)))
+    }
+
+    static func checked(address: String) throws(MetadataError) -> [UInt8] {
         do throws(AddressProblem) { _ = try NetworkAddress(ofPeer: address) } catch {
             throw MetadataError(.invalidArgument, "the address '\(address)' \(error)")
         }
-        try await carryOut(.add(try NodeID(checking: id), address: Array(address.utf8)))
+        return Array(address.utf8)
     }
 
     /// Removes a node from the cluster. The node stops serving, and its id can never be reused.
@@ -137,8 +147,14 @@ extension ReplicatedMetadataEngine {
         }
     }
 
-    private func carryOut(_ command: OperatorCommand) async throws(MetadataError) {
-        try await Self.carryOut(command, replicated, timeout)
+    /// It reflects every command that was done before the call.
+    func currentStatus() async throws(MetadataError) -> RaftNodeStatus {
+        do throws(EngineError) { _ = try await replicated.index(of: .linearizable) } catch { throw MetadataError(error) }
+        return await replicated.node.status()
+    }
+
+    func carryOut(_ command: OperatorCommand) async throws(MetadataError) {
+        _ = try await Self.carryOut(command, replicated, timeout)
         // A node that was removed learns nothing more.
         if case .remove(nodeID, _) = command { return }
         // So that this node's status has it, too. What the leader has done is done, if that fails.
@@ -146,14 +162,15 @@ extension ReplicatedMetadataEngine {
     }
 
     /// Whichever node leads does it. While none does, the command waits, as writes do.
-    private static func carryOut(
+    static func carryOut(
         _ command: OperatorCommand, _ engine: ReplicatedEngine, _ timeout: Duration
-    ) async throws(MetadataError) {
+    ) async throws(MetadataError) -> CommandOutcome {
         let end = ContinuousClock.now + timeout
         while true {
             let left = max(.zero, end - .now)
-            switch await engine.node.ask(command, timeoutMilliseconds: UInt64(left.milliseconds)) {
-            case .done, .snapshot, .verified: return
+            let outcome = await engine.node.ask(command, timeoutMilliseconds: UInt64(left.milliseconds))
+            switch outcome {
+            case .done, .snapshot, .verified, .joined: return outcome
             case .refused(.notLeader) where left > .zero && !Task.isCancelled: try? await Task.sleep(for: .milliseconds(50))
             case .refused(let refusal): throw MetadataError(refusal)
             case .unknown(let doubt): throw MetadataError(doubt)
@@ -163,7 +180,7 @@ extension ReplicatedMetadataEngine {
 }
 
 extension NodeID {
-    fileprivate init(checking id: UInt64) throws(MetadataError) {
+    init(checking id: UInt64) throws(MetadataError) {
         guard id > 0 else { throw MetadataError(.invalidArgument, "0 is not a valid node id") }
         self.init(id)
     }

@@ -6,7 +6,7 @@ import Replication
 public struct ReplicationStatus: Sendable, Hashable {
     public enum Role: Sendable, Hashable {
         case leader, follower, candidate
-        /// The node is catching up and does not vote.
+        /// The node does not vote: it is catching up, or is a spare, a standby or a reader.
         case learner
         /// The node is not a member, or has not been added yet.
         case none
@@ -32,12 +32,18 @@ public struct ReplicationStatus: Sendable, Hashable {
         public var appliedIndex: UInt64?
         /// The number of entries that the node is missing, as far as the reporting node knows.
         public var lagEntryCount: UInt64?
-        /// How long the leader has had the entries that the node is missing. It is `nil` unless you ask the leader.
+        /// How far the node is behind the leader, or `nil` if that is unknown.
         public var lag: Duration?
         /// The number of bodies larger than 128 KiB that the node still has to fetch.
         public var missingBodyCount: UInt64?
         /// The reasons why the node is unhealthy, as codes of the status page, such as `not_reached` or `rolled_back`.
         public var problems: [String]
+        public var site: String
+        public var zone: String?
+        public var isReader: Bool
+        public var isDraining: Bool
+        /// The round-trip time from the reporting node, once it has been measured.
+        public var roundTrip: Duration?
     }
 
     /// The node that reported this status.
@@ -88,6 +94,9 @@ extension ReplicationStatus.Node {
         self.init(
             id: peer.id, address: peer.address, role: role, health: health, appliedIndex: peer.appliedIndex,
             lagEntryCount: peer.lagEntries, lag: peer.lagMilliseconds.map { .milliseconds($0) },
-            missingBodyCount: peer.knownBodies?.missingCount, problems: peer.problems.map(\.name))
+            missingBodyCount: peer.knownBodies?.missingCount, problems: peer.problems.map(\.name), site: peer.profile.site,
+            zone: peer.profile.zone.isEmpty ? nil : peer.profile.zone, isReader: peer.profile.role == .reader,
+            isDraining: peer.isDraining,
+            roundTrip: peer.roundTripMilliseconds.map { .milliseconds($0) })
     }
 }

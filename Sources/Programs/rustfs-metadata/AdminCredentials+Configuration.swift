@@ -33,8 +33,10 @@ extension AdminCredentials {
     /// Names that the operator has given to this node and to those beside it, and the one that the machine has.
     private static func hostNames(_ configuration: ServerConfiguration) -> [String] {
         let nodes = configuration.metadata.replication?.nodes ?? []
+        var addresses = nodes.map(\.address)
+        if let own = configuration.metadata.replication?.advertisedAddress { addresses.append(own) }
         return configuration.admin.hosts + configuration.s3.domains
-            + nodes.map(\.address.host) + [ProcessInfo.processInfo.hostName]
+            + addresses.map(\.host) + [ProcessInfo.processInfo.hostName]
     }
 
     private static func token(in path: String) async -> Result<[UInt8], AdminCredentialsFailure> {

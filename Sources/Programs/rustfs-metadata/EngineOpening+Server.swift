@@ -1,12 +1,28 @@
+import Addresses
 import BodyReplication
 import Foundation
 import Logging
 import MetadataState
 import ReplicaCore
+import Replication
 import RustFSMetadata
 import ServerSettings
+import ServiceLifecycle
 
 // The server opens its engines with the library that others embed.
+
+extension EngineOpening {
+    /// - Returns: nil: the server was told to stop while it waited to join.
+    static func replicatedUnlessStopped(
+        _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
+    ) async throws -> ReplicatedEngine? {
+        let admitted: ClusterConfiguration
+        do {
+            admitted = try await cancelWhenGracefulShutdown { try await Admission(configuration).admit(cluster) }
+        } catch is CancellationError { return nil }
+        return try await replicated(configuration, admitted)
+    }
+}
 
 extension EngineConfiguration {
     init(_ configuration: ServerConfiguration, logger: Logger) {
@@ -39,7 +55,14 @@ extension ClusterConfiguration {
             nodeID: replication.nodeID, nodes: replication.nodes.map { Node(id: $0.id, address: "\($0.address)") },
             security: Security(replication.security))
         joins = replication.joins
-        listenAddress = "\(replication.listenAddress)"
+        invitation = replication.invitation.map {
+            Invitation(url: $0.url.description, tokenFile: $0.tokenFile, authorityFile: $0.authorityFile)
+        }
+        invitation?.timeout = nil
+        advertisedAddress = replication.advertisedAddress?.description
+        site = replication.site
+        zone = replication.zone
+        listenAddress = replication.listenAddress?.description
         allowsInsecurePeers = replication.security.allowsInsecure
         writeQuorum = replication.writeQuorum == .all ? .all : .majority
         requestTimeout = .milliseconds(replication.requestTimeoutMilliseconds)

@@ -40,6 +40,24 @@ struct Serve: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Listen address for gRPC, or off to disable it.", valueName: "host:port"))
     var grpcAddress: String?
 
+    @Option(help: ArgumentHelp("Join a cluster through the admin address of any of its nodes.", valueName: "url"))
+    var join: String?
+
+    @Option(help: ArgumentHelp("File with the token from `rustfs-admin autopilot token`.", valueName: "file"))
+    var tokenFile: String?
+
+    @Option(help: ArgumentHelp("Certificate authorities (PEM) to trust for --join.", valueName: "file"))
+    var joinCaFile: String?
+
+    @Option(help: ArgumentHelp("Address at which the other nodes reach a node that joins.", valueName: "host:port"))
+    var advertiseAddress: String?
+
+    @Option(help: ArgumentHelp("The site of this node, such as its data center.", valueName: "name"))
+    var site: String?
+
+    @Option(help: ArgumentHelp("The zone of this node within its site, such as its rack.", valueName: "name"))
+    var zone: String?
+
     @Option(help: ArgumentHelp("trace, debug, info, notice, warning, error or critical.", valueName: "level"))
     var logLevel: String?
 
@@ -99,10 +117,11 @@ struct Serve: AsyncParsableCommand {
     }
 
     private func read() throws(InvalidConfiguration) -> LoadedConfiguration {
-        let flags = [
+        let flags: [String: String?] = [
             "--data": data, "--s3-address": s3Address, "--s3-domain": s3Domain.isEmpty ? nil : s3Domain.joined(separator: ","),
             "--admin-address": adminAddress, "--console-address": consoleAddress, "--grpc-address": grpcAddress,
-            "--log-level": logLevel,
+            "--log-level": logLevel, "--join": join, "--token-file": tokenFile, "--join-ca-file": joinCaFile,
+            "--advertise-address": advertiseAddress, "--site": site, "--zone": zone,
         ]
         return try ServerConfiguration.load(
             file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
@@ -142,7 +161,7 @@ extension Serve {
                 .gauge("build_info", "The version and the commit, as a label.", 1, labels: [("version", Version.ofBuild)]),
                 .counter(
                     "self_restarts",
-                    "Number of times that the process restarted itself after running out of space or file descriptors.",
+                    "Number of times that the process restarted itself, for example after running out of space.",
                     restartCount),
             ]
         }

@@ -1,4 +1,5 @@
 import Addresses
+import ReplicaCore
 
 extension EngineConfiguration {
     /// - Throws: `.invalidConfiguration`, with the property's name.
@@ -42,7 +43,16 @@ extension ClusterConfiguration {
         try require(
             ids.allSatisfy { (1...UInt64(Int64.max)).contains($0) }, "cluster.nodes", "has an id that is not a positive number")
         try require(Set(ids).count == ids.count, "cluster.nodes", "contains a duplicate id")
-        try require(ids.contains(nodeID), "cluster.nodeID", "is \(nodeID), which is not among the nodes")
+        if invitation != nil || advertisedAddress != nil {
+            try require(
+                nodeID == 0 && nodes.isEmpty && advertisedAddress != nil, "cluster.invitation",
+                "requires init(joining:address:security:), without an id or nodes")
+        } else {
+            try require(ids.contains(nodeID), "cluster.nodeID", "is \(nodeID), which is not among the nodes")
+        }
+        for (name, property) in [(site, "cluster.site"), (zone, "cluster.zone")] {
+            try require(name.map { MemberProfile.isValid(name: $0) } ?? true, property, "must have \(MemberProfile.nameRule)")
+        }
         try require(!joins || nodes.count > 1, "cluster.nodes", "must list a member of the cluster to join")
         try checkAddresses()
         if case .secrets(let secrets) = security {
@@ -67,8 +77,13 @@ extension ClusterConfiguration {
             (100...1_000_000_000).contains(logEntryCountMax), "cluster.logEntryCountMax", "must be from 100 to 1,000,000,000")
     }
 
-    private func checkAddresses() throws(MetadataError) {
+    func checkAddresses() throws(MetadataError) {
         var addresses: [NetworkAddress] = []
+        if let advertisedAddress {
+            do throws(AddressProblem) { addresses.append(try NetworkAddress(ofPeer: advertisedAddress)) } catch {
+                throw .configuration("cluster", "has the address '\(advertisedAddress)', which \(error)")
+            }
+        }
         for node in nodes {
             let address: NetworkAddress
             do throws(AddressProblem) {

@@ -98,7 +98,7 @@ package struct EnginePaths: Sendable {
 /// The settings of one node in a cluster.
 public struct ClusterConfiguration: Sendable {
     /// A node of a cluster.
-    public struct Node: Sendable, Hashable {
+    public struct Node: Sendable, Hashable, Codable {
         /// A nonzero id. It is tied to one directory forever, so a node that loses its disk must rejoin with a new id.
         public var id: UInt64
         /// The `host:port` at which the other nodes reach this one, at most 255 bytes.
@@ -133,12 +133,18 @@ public struct ClusterConfiguration: Sendable {
         case all
     }
 
-    /// This node's id, which must appear in ``nodes``.
+    /// This node's id, which must appear in ``nodes``. It is 0 for a node that joins by token.
     public var nodeID: UInt64
     /// All nodes, including this one. They bootstrap the cluster when first opened; after that, it tracks its own members.
     public var nodes: [Node]
     /// Whether the node starts empty and waits to be added with ``ReplicatedMetadataEngine/addNode(_:address:)``.
     public var joins = false
+    /// How an empty directory joins by token. A node that has joined reopens without it.
+    public var invitation: Invitation?
+    /// The node's site, such as its data center: 1 to 63 letters, digits, dots, hyphens or underscores.
+    public var site: String?
+    /// The node's zone within its site, such as its rack. The autopilot prefers a spare from a dead voter's zone.
+    public var zone: String?
     /// The `host:port` to listen on, if it differs from this node's address in ``nodes``. `:7000` listens on all addresses.
     public var listenAddress: String?
     public var security: Security
@@ -161,6 +167,23 @@ public struct ClusterConfiguration: Sendable {
     package var batchCountMax = 100
     package var version = ClusterVersion.newest
     package var bodyKeeper = BodyKeeperSettings()
+
+    /// Of a node that joins by token; nil: the one that it has joined with.
+    package var advertisedAddress: String?
+    /// Set by `Admission`.
+    var admission: JoinRecord?
+
+    /// The settings of a node that gets its id and its peers from the cluster. It never bootstraps a cluster of its own.
+    ///
+    /// - Parameters:
+    ///   - invitation: May be `nil` for a directory that has already joined.
+    ///   - address: The `host:port` at which the other nodes reach this one. The port cannot be 0.
+    ///   - security: The same as on the other nodes. A token does not replace it.
+    public init(joining invitation: Invitation?, address: String, security: Security) {
+        self.init(nodeID: 0, nodes: [], security: security)
+        self.invitation = invitation
+        advertisedAddress = address
+    }
 
     public init(nodeID: UInt64, nodes: [Node], security: Security) {
         self.nodeID = nodeID

@@ -26,6 +26,7 @@ package enum EngineOpening {
         try fileSystem.makeDirectories(configuration.directory)
         let lock = try DataDirectoryLock(directory: configuration.directory, fileSystem: fileSystem)
         try BackupRestore.refuseInterrupted(configuration.directory, fileSystem: fileSystem)
+        if configuration.cluster != nil { try Admission(configuration).finishClearing() }
         if wasUsed { try directories.check() }
         return lock
     }
@@ -60,12 +61,20 @@ package enum EngineOpening {
         engine.outside = try await outside(configuration)
         let directories = directories(configuration, isReplica: true)
         engine.afterClosing = { markStop(of: directories, configuration.logger) }
-        return try await open(directories, makingParentsOf: [engine.node.statePaths.keyValue, engine.objectDataPath]) {
+        let opened = try await open(directories, makingParentsOf: [engine.node.statePaths.keyValue, engine.objectDataPath]) {
             [engine] in
             try ReplicatedEngine(engine)
         } close: {
             await $0.close()
         }
+        guard cluster.admission?.stage == .admitted else { return opened }
+        do {
+            try await NIOThreadPool.singleton.runIfActive { try Admission(configuration).advance(from: .admitted, to: .opened) }
+        } catch {
+            await opened.close()
+            throw error
+        }
+        return opened
     }
 
     private static func directories(_ configuration: EngineConfiguration, isReplica: Bool) -> NodeDirectories {
@@ -104,7 +113,7 @@ package enum EngineOpening {
         }
     }
 
-    private static func settings(
+    package static func settings(
         _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
     ) throws -> ReplicatedEngineConfiguration {
         let listen = try NetworkAddress(parsing: cluster.listenAddress ?? cluster.ownAddress, emptyHost: "0.0.0.0")
@@ -115,6 +124,12 @@ package enum EngineOpening {
             listenHost: listen.host, listenPort: listen.port, dataDirectory: configuration.directory, logDirectory: paths.log,
             statePaths: StateStorage.Paths(keyValue: paths.keyValue, snapshots: paths.snapshots), logger: configuration.logger)
         node.joins = cluster.joins
+        node.incarnation = cluster.admission.map { Incarnation($0.incarnation) }
+        if cluster.site != nil || cluster.zone != nil {
+            node.replica.profile = MemberProfile(
+                site: cluster.site ?? MemberProfile.defaultSite, zone: cluster.zone ?? "",
+                role: cluster.admission?.isReader == true ? .reader : .member)
+        }
         let (election, heartbeat) = (cluster.electionTimeout.milliseconds, cluster.heartbeatInterval.milliseconds)
         // Half of the shortest time that is counted in ticks, so that none of them is far off.
         let tick = max(1, min(10, heartbeat))
@@ -163,7 +178,7 @@ package enum EngineOpeningError: Error, CustomStringConvertible {
 
 extension ClusterConfiguration {
     /// Where the others reach this node. Meaningful after a check.
-    var ownAddress: String { nodes.first { $0.id == nodeID }?.address ?? "" }
+    package var ownAddress: String { nodes.first { $0.id == nodeID }?.address ?? advertisedAddress ?? "" }
 }
 
 extension PeerTransportTLS {

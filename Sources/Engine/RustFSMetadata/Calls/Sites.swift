@@ -1,0 +1,135 @@
+import MetadataState
+import Raft
+import ReplicaCore
+import Replication
+
+/// The result of ``ReplicatedMetadataEngine/promote(survivors:acceptingLoss:)``.
+public struct SitePromotion: Sendable, Hashable {
+    public enum Stage: Sendable, Hashable {
+        /// Nothing was changed.
+        case preview
+        /// Reopen each survivor that ``ReplicatedMetadataEngine/needsReopening()``, and repeat the call.
+        case underWay
+        case done
+    }
+
+    public struct UnreadableObject: Sendable, Hashable {
+        public var bucket: String
+        public var key: String
+    }
+
+    public struct Loss: Sendable, Hashable {
+        /// The time of the last write that is kept, in milliseconds since 1970, if the log has one.
+        public var lastWriteMilliseconds: UInt64?
+        /// The index of a restore whose snapshot no survivor has. It is lost, with everything after it.
+        public var skippedRestoreIndex: UInt64?
+        /// The number of versions and parts whose large body no survivor has.
+        public var objectCount: UInt64
+        /// The first 100 of them.
+        public var objects: [UnreadableObject]
+    }
+
+    public var stage: Stage
+    /// The survivor with the newest log.
+    public var founderID: UInt64
+    /// The last log entry that is kept.
+    public var lastIndex: UInt64
+    /// Whether the survivors are certain to have every acknowledged write.
+    public var keepsAcknowledgedWrites: Bool
+    /// How far the founder was behind when it last heard from the leader, if that is known.
+    public var lag: Duration?
+    /// The nodes that still respond, and will be superseded because they are not among the survivors.
+    public var excludedIDs: [UInt64]
+    /// It is `nil` on repeated calls once the promotion has begun.
+    public var loss: Loss?
+}
+
+/// The result of ``ReplicatedMetadataEngine/rejoin(_:invitation:)``.
+public struct RejoinReport: Sendable, Hashable {
+    /// The number of changes that the node had and the promoted cluster lacks.
+    public var lostChangeCount: Int
+    /// The file that lists them, one per line, or `nil` if the node had already rejoined.
+    public var lostChangesPath: String?
+    /// The reasons why that list may be incomplete or too long.
+    public var warnings: [String]
+    /// The folders that hold the node's old metadata. Delete them when you no longer need them.
+    public var setAsidePaths: [String]
+}
+
+extension ReplicatedMetadataEngine {
+    /// Moves all votes and the leadership to the members in a site, without loss. The former voters become its standby.
+    ///
+    /// - Throws: ``MetadataError/Code/membershipRefused`` if the site is not ready, or ``MetadataError/Code/busy``. After
+    ///   ``MetadataError/Code/outcomeUnknown``, repeat the call.
+    public func switchSite(to site: String) async throws(MetadataError) { try await carryOut(.switchSite(site)) }
+
+    /// Makes a new cluster of the survivors after the quorum is lost for good. Stop the other nodes' clients first.
+    ///
+    /// - Parameters:
+    ///   - survivors: The ids of the nodes to continue with, including this one.
+    ///   - acceptingLoss: If it is `false`, the call only reports what would be lost.
+    /// - Throws: ``MetadataError/Code/membershipRefused``, for example while the old leader responds. After
+    ///   ``MetadataError/Code/busy`` or ``MetadataError/Code/unavailable``, repeat the call.
+    public func promote(survivors: [UInt64], acceptingLoss: Bool = false) async throws(MetadataError) -> SitePromotion {
+        var nodes: [NodeID] = []
+        for id in survivors { nodes.append(try NodeID(checking: id)) }
+        do throws(PromotionRefusal) {
+            return SitePromotion(try await replicated.promote(survivors: nodes, acceptsLoss: acceptingLoss))
+        } catch {
+            let code: MetadataError.Code =
+                switch error {
+                case .invalidSurvivors: .invalidArgument
+                case .busy: .busy
+                case .unreachable, .failed: .unavailable
+                default: .membershipRefused
+                }
+            throw MetadataError(code, error.description)
+        }
+    }
+
+    /// Whether the node continues only after you close it and open it again with the same configuration. That happens to each
+    /// survivor during a promotion, and to a reader that the autopilot has removed.
+    public func needsReopening() async -> Bool {
+        let reason = await replicated.node.reasonOfStop()
+        return reason == .reopening || reason == .removed && Admission.isReader(replicated)
+    }
+
+    /// Makes a closed node of a superseded cluster a standby of the promoted one. It deletes nothing, and is safe to repeat.
+    ///
+    /// - Parameters:
+    ///   - configuration: The node's own configuration. Open the node with it afterwards.
+    ///   - invitation: For a member of the promoted cluster. It is tried once.
+    public static func rejoin(_ configuration: EngineConfiguration, invitation: ClusterConfiguration.Invitation)
+        async throws(MetadataError) -> RejoinReport
+    {
+        try configuration.check()
+        _ = try configuration.checkedCluster()
+        do {
+            let done = try await Rejoining.run(configuration, invitation)
+            return RejoinReport(
+                lostChangeCount: done.lostCount, lostChangesPath: done.listPath, warnings: done.doubts,
+                setAsidePaths: done.setAside)
+        } catch { throw MetadataError(opening: error) }
+    }
+}
+
+extension SitePromotion {
+    fileprivate init(_ outcome: PromotionOutcome) {
+        let stage: Stage =
+            switch outcome.stage {
+            case .preview: .preview
+            case .underWay: .underWay
+            case .done: .done
+            }
+        let loss = outcome.loss.map { loss in
+            Loss(
+                lastWriteMilliseconds: loss.lastEntryMilliseconds, skippedRestoreIndex: loss.skippedRestore?.rawValue,
+                objectCount: loss.objectCount,
+                objects: loss.objects.map { UnreadableObject(bucket: $0.bucket, key: $0.key.description) })
+        }
+        self.init(
+            stage: stage, founderID: outcome.founder.rawValue, lastIndex: outcome.lastIndex.rawValue,
+            keepsAcknowledgedWrites: outcome.keepsAcknowledgedWrites, lag: outcome.lagMilliseconds.map { .milliseconds($0) },
+            excludedIDs: outcome.excluded.map(\.rawValue), loss: loss)
+    }
+}
