@@ -18,6 +18,7 @@ from support.clients import make_client
 from support.cluster import Cluster
 from support.outside import OutsideBucket
 from support.server import Server, write_configuration
+from support.sites import Sites
 
 _names = itertools.count(1)
 # Of servers that are told no other: several run at once.
@@ -81,6 +82,19 @@ def own_cluster(workspace):
     for each in made:
         each.close()
         shutil.rmtree(each.directory, ignore_errors=True)
+
+
+@pytest.fixture
+def own_sites(workspace):
+    """Like `own_cluster`, for clusters with sites, spares and readers."""
+    with contextlib.ExitStack() as made:
+
+        def make(voters=None, **options):
+            directory = workspace / f"sites-{next(_names)}"
+            made.callback(shutil.rmtree, directory, ignore_errors=True)
+            return made.enter_context(contextlib.closing(Sites(directory, voters, **options)))
+
+        yield make
 
 
 @pytest.fixture(scope="session")

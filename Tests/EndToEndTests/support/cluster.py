@@ -174,7 +174,7 @@ class Cluster:
         # The proxy tells nodes by their hellos, which a secret would hide from it.
         default = {} if proxied else {"secret": f'"{secrets.token_hex(32)}"'}
         self.security = default if security is None else security
-        ports = free_ports(5 * count)
+        ports = free_ports(5 * count) if count else []
         self.outer_ports = ports[3 * count : 4 * count] if proxied else ports[2 * count : 3 * count]
         places = data_directories or {}
         self.nodes = [
@@ -208,6 +208,11 @@ class Cluster:
         node.kill()
         del self.nodes[place], self.outer_ports[place]
 
+    def replication_keys(self, node, node_id=None, joins=False):
+        """The keys that say who the node is, and who its peers are."""
+        nodes = "".join(f'\n      - id: {each.number}\n        address: "127.0.0.1:{port}"' for each, port in zip(self.nodes, self.outer_ports))
+        return {"node_id": node_id or node.number, **({"join": "true"} if joins else {}), "nodes": nodes}
+
     def write_configuration(self, node, node_id=None, engine="replicated", joins=False):
         def section(indent, values):
             return "".join(f"{' ' * indent}{key}: {value}\n" for key, value in values.items())
@@ -218,15 +223,11 @@ class Cluster:
             text += "storage:\n" + section(2, self.storage)
         text += f"metadata:\n  engine_type: {engine}\n"
         if engine == "replicated":
-            text += f"  replication:\n    node_id: {node_id or node.number}\n    listen_address: \"127.0.0.1:{node.peer_port}\"\n"
+            text += f"  replication:\n    listen_address: \"127.0.0.1:{node.peer_port}\"\n"
             text += section(4, {**self.security, **self.replication})
-            if joins:
-                text += "    join: true\n"
             if self.raft:
                 text += "    raft:\n" + section(6, self.raft)
-            text += "    nodes:\n"
-            for each, port in zip(self.nodes, self.outer_ports):
-                text += f'      - id: {each.number}\n        address: "127.0.0.1:{port}"\n'
+            text += section(4, self.replication_keys(node, node_id, joins)).replace(": \n", ":\n")
         node.configuration_path.touch(0o600)
         node.configuration_path.write_text(text + self.extra)
 

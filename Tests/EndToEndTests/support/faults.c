@@ -1,6 +1,7 @@
 // Faults of the system, preloaded into a server (LD_PRELOAD). Files in the directory FAULTS switch them on:
 //
 //   sync        fsync and fdatasync fail with the error number that the file holds
+//   slow        fsync and fdatasync take as many milliseconds longer as the file holds
 //   hangs-NAME  a lookup of NAME does not return while the file is there, and leaves the file asked-NAME
 //
 // Every other name is 127.0.0.1, so no name server is ever asked.
@@ -20,14 +21,21 @@ static const char *place(char *path, const char *kind, const char *name) {
     return path;
 }
 
-static int synchronize(long call, int descriptor) {
+static int number_in(const char *name) {
     char path[PATH_MAX];
     int number = 0;
-    FILE *file = fopen(place(path, "sync", ""), "re");
+    FILE *file = fopen(place(path, name, ""), "re");
     if (file) {
         if (fscanf(file, "%d", &number) != 1) number = 0;
         fclose(file);
     }
+    return number;
+}
+
+static int synchronize(long call, int descriptor) {
+    int delay = number_in("slow");
+    if (delay) usleep(1000 * delay);
+    int number = number_in("sync");
     if (!number) return syscall(call, descriptor);
     errno = number;
     return -1;
