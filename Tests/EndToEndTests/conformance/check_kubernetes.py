@@ -1,0 +1,113 @@
+"""The manifests in ops/kubernetes against a real API server on loopback. There is no kubelet, so no pod runs."""
+
+import contextlib
+import http.client
+import json
+import secrets
+import ssl
+import subprocess
+
+import pytest
+import yaml
+
+from support.cluster import BINARY, ROOT, free_ports, wait_until
+
+
+def manifests(optional_metric=False):
+    texts = [path.read_text().replace("@VERSION@", "1.0.0") for path in sorted((ROOT / "ops" / "kubernetes").glob("*.yaml"))]
+    return [each for text in texts for each in yaml.safe_load_all(text.replace("# - {", "- {") if optional_metric else text)]
+
+
+def only(kind, **options):
+    (found,) = (each for each in manifests(**options) if each["kind"] == kind)
+    return found
+
+
+def collection(document):
+    group = "api" if document["apiVersion"] == "v1" else "apis"
+    return f"/{group}/{document['apiVersion']}/namespaces/rustfs/{document['kind'].lower()}s"
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory):
+    """Sends a request, and returns the status, the text and any warning. The namespace `rustfs` has the strictest pod security."""
+    directory, token = tmp_path_factory.mktemp("kubernetes"), secrets.token_hex(16)
+    port, *etcd_ports = free_ports(3)
+    clients, peers = (f"http://127.0.0.1:{each}" for each in etcd_ports)
+    (directory / "tokens").write_text(f"{token},test,test,system:masters\n")
+    certify = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert"
+    subprocess.run(certify.split(), cwd=directory, check=True, capture_output=True)
+    etcd = f"""etcd --listen-client-urls={clients} --advertise-client-urls={clients} --listen-peer-urls={peers}
+        --initial-advertise-peer-urls={peers} --initial-cluster=default={peers}"""
+    # The endpoint reconciler rejects a loopback address.
+    server = f"""kube-apiserver --etcd-servers={clients} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port={port}
+        --endpoint-reconciler-type=none --tls-cert-file=cert --tls-private-key-file=key --token-auth-file=tokens
+        --authorization-mode=RBAC --service-account-key-file=key --service-account-signing-key-file=key
+        --service-account-issuer=https://127.0.0.1:{port} --service-cluster-ip-range=10.0.0.0/24"""
+    tls = ssl.create_default_context(cafile=directory / "cert")
+
+    def request(method, path, document=None):
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, context=tls, timeout=60)) as connection:
+            headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+            connection.request(method, path, document and json.dumps(document), headers)
+            reply = connection.getresponse()
+            return reply.status, reply.read().decode(), reply.getheader("Warning")
+
+    def log_tail():
+        return (directory / "log").read_text()[-3000:]
+
+    def is_ready():
+        assert all(process.poll() is None for process in processes), log_tail()
+        try:
+            return request("GET", "/readyz")[0] == 200
+        except OSError:
+            return False
+
+    with contextlib.ExitStack() as running, open(directory / "log", "wb") as log:
+        processes = []
+        for command in (etcd, server):
+            processes.append(running.enter_context(subprocess.Popen(command.split(), cwd=directory, stdout=log, stderr=log)))
+            running.callback(processes[-1].kill)
+        wait_until(is_ready, 180, log_tail)
+        namespace = {"metadata": {"name": "rustfs", "labels": {"pod-security.kubernetes.io/warn": "restricted"}}}
+        assert request("POST", "/api/v1/namespaces", namespace)[0] == 201
+        yield request
+
+
+def test_every_object_is_accepted_without_a_warning_and_the_autoscaler_finds_its_target(api):
+    for document in manifests():
+        status, text, warning = api("POST", collection(document) + "?fieldValidation=Strict", document)
+        # Kubernetes 1.34 warns about its own default for headless services.
+        assert status == 201 and (warning is None or "SessionAffinity" in warning), (text, warning)
+    target = only("HorizontalPodAutoscaler")["spec"]["scaleTargetRef"]
+    status, text, _ = api("GET", f"{collection(target)}/{target['name']}/scale")
+    assert status == 200 and json.loads(text)["status"]["selector"] == "app.kubernetes.io/name=rustfs-metadata-reader"
+
+
+def test_the_optional_metric_is_accepted_and_a_misspelled_field_is_not(api):
+    scaler = only("HorizontalPodAutoscaler", optional_metric=True)
+    scaler["metadata"]["name"] = "trial"
+    path = collection(scaler) + "?fieldValidation=Strict&dryRun=All"
+    status, text, _ = api("POST", path, scaler)
+    assert status == 201 and "gate_utilization" in text, text
+    scaler["spec"]["behaviour"] = {}
+    status, text, _ = api("POST", path, scaler)
+    assert status == 400 and "behaviour" in text, text
+
+
+def test_readers_do_not_count_in_the_disruption_budget_of_the_voters():
+    labels = only("Deployment")["spec"]["template"]["metadata"]["labels"]
+    assert not only("PodDisruptionBudget")["spec"]["selector"]["matchLabels"].items() <= labels.items()
+
+
+def test_the_server_accepts_the_arguments_of_a_reader(tmp_path):
+    (container,) = only("Deployment")["spec"]["template"]["spec"]["containers"]
+    arguments = " ".join(container["args"]).replace("$(POD_IP)", "127.0.0.1")
+    for mount in container["volumeMounts"]:
+        arguments = arguments.replace(f"={mount['mountPath']}/", f"={tmp_path}/")
+    (tmp_path / "token").touch()
+    for document in manifests():
+        for name, text in document.get("data", {}).items():
+            (tmp_path / name).write_text(text)
+    done = subprocess.run([BINARY, *arguments.split(), "--check-config"], env={}, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
