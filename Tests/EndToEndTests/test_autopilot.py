@@ -134,6 +134,17 @@ def test_bad_tokens_and_foreign_directories_are_refused_and_change_nothing(own_s
     assert set(cluster.members()) == {1, 2}
 
 
+def test_a_removed_member_keeps_its_data_although_it_has_a_token(own_sites):
+    cluster = own_sites(ALONE).start()
+    member = cluster.join()
+    identity = (member.data / "IDENTITY").read_bytes()
+    cluster.run("metadata", "remove-node", "--id", 2, "--yes")
+    wait_until(lambda: (member.data / "IDENTITY").read_bytes() != identity, 60, member.log)
+    member.kill()
+    assert "was removed from cluster" in refusal(member)
+    assert set(cluster.members()) == {1}
+
+
 def test_joining_over_tls_needs_the_right_authority(own_sites, tmp_path):
     make_certificate(tmp_path)
     make_certificate(tmp_path, "other-")
