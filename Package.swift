@@ -30,6 +30,7 @@ let package = Package(
         module("Sources/Base/CChecksum"),
         module("Sources/Base/Checksum", ["CChecksum"]),
         module("Sources/Base/ConnectionFailures", ["NIOCore", "NIOPosix"]),
+        module("Sources/Base/Fairness", ["NIOCore"]),
         module("Sources/Base/FileAccess"),
         module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
         module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
@@ -84,15 +85,15 @@ let package = Package(
             "Sources/Engine/Replication",
             [
                 "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore",
-                "MetadataState", "ObjectDataStore", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "Logging", "Metrics",
-                "NIOCore", "NIOPosix",
+                "MetadataState", "ObjectDataStore", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "TextFormats",
+                "Crypto", "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/RustFSMetadata",
             [
-                "Addresses", "Backup", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore", "MetadataState",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "S3Requests", "TextFormats", "Crypto", "Logging",
-                "NIOCore", "NIOPosix",
+                "Addresses", "Backup", "BodyReplication", "Checksum", "ConnectionFailures", "Engines", "FileAccess",
+                "KeyValueStore", "MetadataState", "PeerTransport", "Raft", "ReplicaCore", "Replication", "S3Requests",
+                "SavedFiles", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/S3Requests",
@@ -105,8 +106,8 @@ let package = Package(
         module(
             "Sources/Access/Authorization",
             [
-                "AccessPolicy", "Addresses", "Engines", "IAM", "MetadataState", "Telemetry", "TextFormats", "Crypto", "Logging",
-                "NIOCore",
+                "AccessPolicy", "Addresses", "Engines", "Fairness", "IAM", "MetadataState", "Telemetry", "TextFormats",
+                "Crypto", "Logging", "NIOCore",
             ]),
         module("Sources/Access/IAM", ["AccessPolicy", "TextFormats"]),
         module(
@@ -121,17 +122,17 @@ let package = Package(
         module(
             "Sources/Interfaces/AdminAPI",
             [
-                "Addresses", "AdminDocuments", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore", "Telemetry",
-                "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+                "Addresses", "AdminDocuments", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore", "Replication",
+                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
-                "AccessPolicy", "Authorization", "Encryption", "Engines", "GRPCServer", "HTTP1Server", "MetadataState",
-                "SharedOperations",
-                "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHPACK", "SwiftProtobuf",
+                "AccessPolicy", "Authorization", "Encryption", "Engines", "Fairness", "GRPCServer", "HTTP1Server",
+                "MetadataState", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHPACK",
+                "SwiftProtobuf",
             ]),
         module(
             "Sources/Interfaces/GRPCServer",
@@ -154,9 +155,9 @@ let package = Package(
         module(
             "Sources/Interfaces/S3API",
             [
-                "AccessPolicy", "Addresses", "Authorization", "Checksum", "Encryption", "Engines", "HTTP1Server", "IAM",
-                "MetadataState",
-                "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
+                "AccessPolicy", "Addresses", "Authorization", "Checksum", "Encryption", "Engines", "Fairness", "HTTP1Server",
+                "IAM", "MetadataState", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "Metrics",
+                "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/SharedOperations",
@@ -184,7 +185,7 @@ let package = Package(
             "Sources/Programs/rustfs-metadata",
             [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyReplication",
-                "CJemalloc", "Encryption", "Engines", "FileAccess", "GRPCAPI", "GRPCServer", "HTTP1Server", "IAM",
+                "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer", "HTTP1Server", "IAM",
                 "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID", "PeerTransport",
                 "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles", "ServerSettings",
                 "SharedOperations", "Telemetry", "TextFormats", "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore",
@@ -196,7 +197,7 @@ let package = Package(
         module(
             "Sources/Testing/SimulationKit",
             [
-                "BodyIdentity", "BodyReplication", "Checksum", "FileAccess", "FileAccessTestKit", "KeyValueStore",
+                "BodyIdentity", "BodyReplication", "Checksum", "Fairness", "FileAccess", "FileAccessTestKit", "KeyValueStore",
                 "MetadataState", "Raft", "RaftStorage", "ReplicaCore", "Crypto", "NIOCore",
             ]),
 
@@ -217,11 +218,11 @@ let package = Package(
         tests(
             "Tests/AdminAPITests",
             [
-                "AdminAPI", "AdminDocuments", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore", "Telemetry",
-                "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
+                "AdminAPI", "AdminDocuments", "Fairness", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore",
+                "Telemetry", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
             ]),
         tests("Tests/AdminDocumentsTests", ["AdminDocuments"]),
-        tests("Tests/AuthorizationTests", ["AccessPolicy", "Authorization", "MetadataState"]),
+        tests("Tests/AuthorizationTests", ["AccessPolicy", "Authorization", "Fairness", "MetadataState"]),
         tests(
             "Tests/BackupTests",
             [
@@ -238,6 +239,7 @@ let package = Package(
                 "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore", "LogTestKit",
                 "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOPosix",
             ]),
+        tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
         tests("Tests/GRPCAPITests", ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "SwiftProtobuf"]),
         tests(
