@@ -35,6 +35,7 @@ extension GRPCStatusCode {
             // The version is a delete marker.
             case "MethodNotAllowed": .notFound
             case "ChangesExpired", "HistoryChanged", "InvalidRange": .outOfRange
+            case "InternalError" where error == .lostBody: .dataLoss
             case "QuotaExceeded", "StorageFull": .resourceExhausted
             default:
                 switch error.status.code {

@@ -20,7 +20,7 @@ extension MetadataService {
                 read: try ReadOptions(message.read)
             ).limited(to: message.limit, delimiter: message.delimiter).asOf(message.hasAsOf ? message.asOf : nil)
             // Only before the first page can the right turn out to rest on what has changed: all pages are of one state.
-            end = try await permitted(request) { request throws(S3Error) in
+            end = try await permittedInTurn(request, context) { request throws(S3Error) in
                 var remaining = message.limit == 0 ? UInt64.max : message.limit
                 var wanted = ListObjects(
                     bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
@@ -94,7 +94,7 @@ extension MetadataService {
                 .listObjectVersions, by: try await newestCaller(context), bucket: message.bucket,
                 prefix: message.prefix, read: try ReadOptions(message.read)
             ).limited(to: message.limit, delimiter: message.delimiter)
-            end = try await permitted(request) { request throws(S3Error) in
+            end = try await permittedInTurn(request, context) { request throws(S3Error) in
                 var remaining = message.limit == 0 ? UInt64.max : message.limit
                 let wanted = ListObjectVersions(
                     bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),

@@ -53,7 +53,7 @@ extension MetadataService {
         let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
         do throws(S3Error) {
             let part: RPCPart = try await once(
-                RPCUploadPartRequest.with { $0.target = target }, context,
+                RPCUploadPartRequest.with { $0.target = target }, context, byteCount: .max,
                 replay: { _ throws(S3Error) in
                     do throws(S3Error) { return try await repeatedPart(target, body) } catch { throw error.afterWriting }
                 }

@@ -14,6 +14,7 @@ extension MetadataService {
             message, context,
             replay: { replies throws(S3Error) in RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex) },
             call: UnaryCall(
+                byteCount: UInt64(message.data.count),
                 request: { caller throws(S3Error) in
                     var request = try ClientRequest(putting: message.object, by: caller)
                     try request.acknowledge(message.consistency)

@@ -1,6 +1,7 @@
 import Authorization
 import Crypto
 import Engines
+import Fairness
 import GRPCServer
 import MetadataState
 import NIOHPACK
@@ -11,13 +12,23 @@ extension MetadataService {
     /// Authenticates the caller and makes the write, unless an earlier attempt has made it.
     /// - Parameters:
     ///   - message: the request, or the first message of a stream.
+    ///   - byteCount: the size by which the gate weighs the call.
+    ///   - work: nil: its duration says nothing about the load.
     ///   - replay: rebuilds the response from the replies to the earlier attempt.
     ///   - write: must give `Caller.cause` to exactly one write of the engine. A `ClientRequest` does that by itself.
     func once<Response>(
-        _ message: some Message, _ context: GRPCContext, replay: ([MetadataReply]) async throws(S3Error) -> Response,
+        _ message: some Message, _ context: GRPCContext, byteCount: UInt64 = 0, work: TimedWork? = nil,
+        replay: ([MetadataReply]) async throws(S3Error) -> Response,
         _ write: (Caller) async throws(S3Error) -> Response
     ) async throws(S3Error) -> Response {
-        guard let id = try RequestID(context) else { return try await write(try await newestCaller(context)) }
+        func writeInTurn(_ caller: Caller) async throws(S3Error) -> Response {
+            try await authority.inTurn(
+                of: caller.identity.tenant(), byteCount: byteCount, work: work, on: context.peer.eventLoop
+            ) {
+                () async throws(S3Error) -> Response in try await write(caller)
+            }
+        }
+        guard let id = try RequestID(context) else { return try await writeInTurn(try await newestCaller(context)) }
         var caller: Caller
         var replies: [MetadataReply]?
         do throws(S3Error) {
@@ -31,7 +42,7 @@ extension MetadataService {
             }
         } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
         if let replies { return try await replay(replies) }
-        do throws(S3Error) { return try await write(caller) } catch {
+        do throws(S3Error) { return try await writeInTurn(caller) } catch {
             return try await replay(try await recordedReplies(to: caller.attempt, after: error))
         }
     }
@@ -53,7 +64,7 @@ extension MetadataService {
         } catch { return .failed(GRPCStatus(error)) }
         return .later { [self] in
             do throws(S3Error) {
-                return try await once(message, context, replay: replay) { caller throws(S3Error) in
+                return try await once(message, context, byteCount: call.byteCount, replay: replay) { caller throws(S3Error) in
                     try await permitted(try call.request(caller), call.later)
                 }
             } catch { throw GRPCStatus(error) }

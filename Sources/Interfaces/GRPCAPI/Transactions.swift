@@ -1,6 +1,7 @@
 import Authorization
 import Encryption
 import Engines
+import Fairness
 import GRPCServer
 import MetadataState
 import NIOCore
@@ -13,7 +14,12 @@ extension MetadataService {
             // Of the operation that is looked at.
             var place: Int?
             do throws(S3Error) {
-                let made: Committed = try await once(message, context, replay: { (steps: [], replies: $0) }) {
+                // For the gate, eight operations weigh as much as one more request.
+                let count = UInt64(message.operations.count)
+                let made: Committed = try await once(
+                    message, context, byteCount: count << 13, work: count < 8 ? .write : nil,
+                    replay: { (steps: [], replies: $0) }
+                ) {
                     caller throws(S3Error) in
                     try await commit(message, by: caller, &place)
                 }

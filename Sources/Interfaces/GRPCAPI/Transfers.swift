@@ -19,7 +19,7 @@ extension MetadataService {
         }
         do throws(S3Error) {
             let result = try await once(
-                RPCUploadObjectRequest.with { $0.object = object }, context,
+                RPCUploadObjectRequest.with { $0.object = object }, context, byteCount: .max,
                 replay: { replies throws(S3Error) in try replies.putResult() }
             ) { caller throws(S3Error) in
                 var request = try ClientRequest(putting: object, by: caller)
@@ -53,7 +53,7 @@ extension MetadataService {
                 .getObject, by: try await newestCaller(context), bucket: message.bucket, key: message.key,
                 versionID: message.versionID, read: try ReadOptions(message.read)
             ).asOf(message.hasAsOf ? message.asOf : nil)
-            download = try await permitted(request) { request throws(S3Error) in
+            download = try await permittedInTurn(request, context) { request throws(S3Error) in
                 let request = try await objects.lookingBack(request)
                 return try await objects.retryingLookup(request) { request throws(S3Error) in
                     let (info, body) = try await open(request)

@@ -15,6 +15,8 @@ struct UnaryCall<Response: Sendable>: Sendable {
         case later
     }
 
+    /// Of the body that the call carries.
+    var byteCount: UInt64 = 0
     /// What is asked for.
     var request: @Sendable (Caller) throws(S3Error) -> ClientRequest
     var later: @Sendable (ClientRequest) async throws(S3Error) -> Response
@@ -49,8 +51,13 @@ extension MetadataService {
     }
 
     func answer<Response>(_ caller: Caller, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
-        var request: ClientRequest
-        do throws(S3Error) { request = try call.request(caller) } catch { return .failed(GRPCStatus(error)) }
+        do throws(S3Error) { return inTurn(try call.request(caller), caller.context, call) } catch {
+            return .failed(GRPCStatus(error))
+        }
+    }
+
+    func decide<Response>(_ request: ClientRequest, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
+        var request = request
         guard let right = access.rightAtHand(of: request) else { return later(request, call) }
         request.admit(right)
         return answer(request, call)

@@ -22,6 +22,8 @@ extension GRPCConnection {
         }
     }
 
+    func sendAway() { if phase == .open { leave() } }
+
     func receiveAnswer(to ping: HTTP2PingData) {
         guard ping == Self.farewell, phase == .leaving else { return }
         hasHeardFarewell = true

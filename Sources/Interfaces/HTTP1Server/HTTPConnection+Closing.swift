@@ -40,6 +40,9 @@ extension HTTPConnection {
         if phase == .awaitingHead, !input.hasHeadBegun { closeSilent() }
     }
 
+    /// The next response says `Connection: close`. Closing an idle connection now could cut off a request that is on its way.
+    func sendAway() {}
+
     func cutOff() { closeNow() }
 
     func checkTimeouts(now: NIODeadline) {

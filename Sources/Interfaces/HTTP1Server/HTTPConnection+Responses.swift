@@ -230,7 +230,7 @@ extension HTTPConnection {
 
     /// The connection can be used again after this response.
     private func keepsAlive(after response: HTTPResponse) -> Bool {
-        guard exchange.keepsAlive, !response.closesConnection, !loop.isStopping else { return false }
+        guard exchange.keepsAlive, !response.closesConnection, !loop.isStopping, !loop.isDraining else { return false }
         guard let body = exchange.body, !body.isComplete else { return true }
         guard !body.hasFailed, !body.awaitsInterimResponse else { return false }
         guard let remaining = body.remainingByteCount else { return true }

@@ -18,6 +18,7 @@ package final class ServerLoop: @unchecked Sendable {
     /// The loop's clock, read once a tick. `deadline(after:)` makes up for its age.
     package var now: NIODeadline { time }
     package private(set) var isStopping = false
+    private(set) var isDraining = false
     /// Private: the run time would check each access to one that other modules see, and requests have many.
     private var time = NIODeadline.now()
     private let checkInterval: TimeAmount
@@ -102,6 +103,13 @@ package final class ServerLoop: @unchecked Sendable {
         for connection in Array(connections.values) { connection.checkTimeouts(now: now) }
     }
 
+    func setDraining(_ isDraining: Bool) {
+        eventLoop.execute {
+            self.isDraining = isDraining
+            for connection in Array(self.connections.values) where isDraining { connection.sendAway() }
+        }
+    }
+
     /// Completes when no connection is left.
     func stop() -> EventLoopFuture<Void> {
         eventLoop.flatSubmit {
@@ -140,6 +148,8 @@ package protocol ServedConnection: AnyObject, Sendable {
     func checkTimeouts(now: NIODeadline)
     /// Some time after there was none (`ServerLoop.awaitRoom`).
     func offerRoom()
+    /// The server is draining: the client should connect elsewhere, without losing a request.
+    func sendAway()
     /// The server is stopping: the connection ends when its requests are answered.
     func leave()
     /// The time for that is over.

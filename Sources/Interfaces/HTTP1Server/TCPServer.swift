@@ -79,6 +79,10 @@ package final class TCPServer<Part: ServerPart>: Sendable {
         return channel.localAddress.map { [$0] } ?? []
     }
 
+    /// A draining server still accepts and answers everything, but asks clients to reconnect: HTTP clients with every response,
+    /// and gRPC clients at every call of this method.
+    package func setDraining(_ isDraining: Bool) { for part in parts.values { part.loop.setDraining(isDraining) } }
+
     /// Accepts no more connections, has the others end when their requests are answered, and cuts off what is left after `grace`.
     /// Returns when no connection is open. A second call only waits.
     package func stop(gracefully grace: Duration) async {

@@ -3,6 +3,7 @@ import AdminDocuments
 import Authorization
 import Backup
 import Engines
+import Fairness
 import KeyManagement
 import KeyValueStore
 import Logging
@@ -19,7 +20,11 @@ import Telemetry
 /// An engine as the server runs it.
 protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
     /// Whether a load balancer should send requests here.
-    func readiness() async -> AdminService.Readiness
+    func readiness(forEventualReads: Bool) async -> AdminService.Readiness
+    /// An operator has asked for its clients to move elsewhere.
+    func isDraining() async -> Bool
+    /// By `Tenant.label`.
+    var tenantWeights: [String: Int] { get }
     /// Nil while it takes writes, or only waits for others.
     func fault() async -> EngineStop?
     /// What the administration interface asks; nil where there is no cluster.
@@ -42,6 +47,8 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     let lifecycle: LifecycleWorker
     let coordinator: Coordinator
     let keys: KeyManager
+    /// It stays empty if the configuration turns it off.
+    let gate: TenantGate
 
     private let keyUpkeep: Task<Void, Never>
     private let hashingThreads: NIOThreadPool
@@ -65,6 +72,11 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
                 owner: Owner(canonicalID: account.canonicalID, displayName: account.displayName))
         }
         var service = S3ServiceConfiguration(region: configuration.s3.region, credentials: S3CredentialStore(credentials))
+        let gateSettings = GateSettings(configuration)
+        let gate = TenantGate(gateSettings ?? GateSettings())
+        self.gate = gate
+        if gateSettings != nil { service.gate = gate }
+        metrics.registerGate(gate)
         service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)
         service.acceptsSignatureVersion2 = configuration.s3.acceptsSignatureVersion2

@@ -4,7 +4,7 @@ import KeyValueStore
 import Replication
 
 extension LocalEngine: ServedEngine {
-    func readiness() async -> AdminService.Readiness {
+    func readiness(forEventualReads: Bool) async -> AdminService.Readiness {
         let status = status()
         if status.isClosed { return .notReady("the engine is closed") }
         return status.writeFailure.map { .notReady("writes have failed: \($0)") } ?? .ready
@@ -13,6 +13,10 @@ extension LocalEngine: ServedEngine {
     func fault() async -> EngineStop? {
         writeFailure.map { EngineStop(reason: $0, remedy: StopRemedy(failure: $0)) }
     }
+
+    func isDraining() async -> Bool { false }
+
+    var tenantWeights: [String: Int] { [:] }
 
     var administration: (any ClusterAdministration)? { nil }
 

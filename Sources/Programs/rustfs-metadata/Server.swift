@@ -3,6 +3,7 @@ import AdminAPI
 import AdminDocuments
 import Authorization
 import Engines
+import Fairness
 import Foundation
 import GRPCAPI
 import GRPCServer
@@ -93,20 +94,27 @@ private struct Node: Service {
         _ cluster: ClusterConfiguration, on loops: MultiThreadedEventLoopGroup
     ) async throws {
         let secrets = try MasterSecrets.load(configuration)
-        let engine = try await EngineOpening.replicated(engineConfiguration, cluster)
+        guard let engine = try await EngineOpening.replicatedUnlessStopped(engineConfiguration, cluster) else { return }
         server.metrics.registerReplication(engine)
-        try await run(engine, masterSecrets: secrets, on: loops) { try await engine.start() }
+        try await run(
+            engine, masterSecrets: secrets, on: loops, startPeers: { try await engine.start() },
+            leave: { if !recovery.isRestarting { await Admission(engineConfiguration).leaveIfReader(engine) } })
     }
 
-    /// - Parameter startPeers: returns where the node listens for the others of its cluster.
+    /// - Parameters:
+    ///   - startPeers: returns where the node listens for the others of its cluster.
+    ///   - leave: runs after the last request, while the engine is still open.
     private func run(
         _ engine: some ServedEngine, masterSecrets: [String], on loops: MultiThreadedEventLoopGroup,
-        startPeers: @escaping () async throws -> SocketAddress? = { nil }
+        startPeers: @escaping () async throws -> SocketAddress? = { nil }, leave: @escaping () async -> Void = {}
     ) async throws {
         func run<Front: ObjectEngine>(front: (KeyManager) -> Front) async throws {
             let backend = Backend(
                 engine, front: front, configuration, masterSecrets: masterSecrets, metrics: server.metrics, logger: logger)
-            try await ending(with: backend.close) { try await serve(backend, on: loops, peers: try await startPeers()) }
+            try await ending(with: backend.close) {
+                try await serve(backend, on: loops, peers: try await startPeers())
+                await leave()
+            }
         }
         guard let from = configuration.readThrough else { return try await run(front: { _ in engine }) }
         let source: S3Client
@@ -142,7 +150,7 @@ private struct Node: Service {
         let front = MinIOPaths(before: backend.s3Handler) { [recovery] probe in
             switch probe {
             case .live: return recovery.livenessFault(after: await backend.engine.fault()) == nil
-            case .ready: return await backend.engine.readiness() == .ready && status.isServing
+            case .ready: return await status.readiness(of: backend.engine) == .ready
             case .dispensable: return await backend.engine.isDispensable()
             }
         }
@@ -208,9 +216,25 @@ private struct Node: Service {
                 }
             }
             status.setServing(true)
+            let balancing = Balancing(
+                engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
+                isStopping: { !status.isServing })
+            let steering = Task { await balancing.run() }
+            defer { steering.cancel() }
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
             await recovery.watch(backend.engine)
+            await drain(status)
         }
+    }
+
+    /// Keeps serving while load balancers notice that the node is not ready. A node that restarts itself cannot serve anyway.
+    private func drain(_ status: NodeStatus) async {
+        let seconds = configuration.s3.limits.drainSeconds
+        guard seconds > 0, !recovery.isRestarting else { return }
+        status.setServing(false)
+        let impatience = Task { await endAtSecondSignal() }
+        try? await Task.sleep(for: .seconds(seconds))
+        impatience.cancel()
     }
 
     /// - Parameter name: the endpoint's; in small letters the section of its configuration.
@@ -307,13 +331,15 @@ extension Node {
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
                 version: Version.ofBuild, metrics: server.metrics,
-                readiness: {
-                    status.isServing ? await backend.engine.readiness() : .notReady("the server is starting or stopping")
-                }, livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
+                readiness: { await status.readiness(of: backend.engine) },
+                eventualReadiness: { await status.readiness(of: backend.engine, forEventualReads: true) },
+                livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
                 cluster: backend.engine.administration,
                 snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
                 changes: ChangeRequests(engine: backend.engine), buckets: RewindRequests(engine: backend.engine),
                 controls: controls, encryption: EncryptionRequests(engine: backend.engine, keys: backend.keys),
+                tenants: { TenantDocument.all(backend.gate.figures) },
+                promotion: backend.engine.administration as? any PromotionAdministration,
                 credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
         }
         func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) throws -> HTTPServer {
@@ -407,6 +433,11 @@ private final class NodeStatus: Sendable {
     private let serving = Atomic<Bool>(false)
     var isServing: Bool { serving.load(ordering: .acquiring) }
     func setServing(_ value: Bool) { serving.store(value, ordering: .releasing) }
+
+    func readiness(of engine: some ServedEngine, forEventualReads: Bool = false) async -> AdminService.Readiness {
+        guard isServing else { return .notReady("the server is starting or stopping") }
+        return await engine.readiness(forEventualReads: forEventualReads)
+    }
 }
 
 extension SocketAddress {

@@ -2,6 +2,9 @@ package import MetadataState
 import TextFormats
 
 extension S3Error {
+    package static let lostBody = S3Error(
+        "InternalError", .internalServerError, "The object cannot be read: \(EngineError.lostBody.detail).")
+
     /// What a client is told about a failure of the engine. The detail that the engine gives is for the log, not for clients.
     ///
     /// A full disk is 507: the SDKs do not repeat it (a retry cannot help before an operator acts), and an operator of MinIO
@@ -97,6 +100,7 @@ extension S3Error {
             self.init(
                 "InvalidRequest", .badRequest,
                 error.detail.isEmpty ? "The request exceeds a service limit." : error.detail)
+        case .corruption where error == .lostBody: self = .lostBody
         case .corruption, .ioError:
             self = .internalError(because: error.description)
         case .unknownOutcome:
@@ -105,6 +109,11 @@ extension S3Error {
                 "The outcome of the request is unknown: it may have taken effect. Please try again.")
         case .noSpace:
             self.init("StorageFull", .insufficientStorage, "The storage is full; nothing was stored.")
+        case .timeout where error == .overloaded:
+            self.init(
+                "SlowDown", .serviceUnavailable,
+                "The server is overloaded. Nothing was changed. Please reduce your request rate.",
+                headers: [Detail("Retry-After", "1")])
         case .timeout:
             self.init(
                 "SlowDown", .serviceUnavailable, "The cluster did not reach a quorum in time. Please try again.",
@@ -120,6 +129,10 @@ extension S3Error {
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,
                 "This node was removed from the cluster and no longer serves requests. Please use another node.")
+        case .unavailable where error == .supersededNode:
+            self.init(
+                "ServiceUnavailable", .serviceUnavailable,
+                "This node's cluster was superseded and no longer serves requests. Please use the promoted site.")
         case .unavailable where error == .olderMembers:
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import Engines
+package import Fairness
 import IAM
 package import Logging
 
@@ -9,13 +10,16 @@ package final class AccessAuthority<Engine: ObjectEngine>: Sendable {
     /// Those of the configuration and those of `iam`.
     package let credentials: S3CredentialStore
     package let audit: AuditLog
+    /// Nil: tenants are not held to their shares.
+    package let gate: TenantGate?
     /// Milliseconds UTC.
     package let clock: @Sendable () -> UInt64
 
-    package init(_ iam: IAMStore<Engine>, clock: @escaping @Sendable () -> UInt64, logger: Logger) {
+    package init(_ iam: IAMStore<Engine>, gate: TenantGate? = nil, clock: @escaping @Sendable () -> UInt64, logger: Logger) {
         var credentials = iam.accounts
         credentials.recorded = iam
         (self.iam, self.credentials, self.clock) = (iam, credentials, clock)
+        self.gate = gate
         audit = AuditLog(logger)
     }
 

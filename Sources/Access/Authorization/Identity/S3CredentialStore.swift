@@ -1,3 +1,4 @@
+import Fairness
 import IAM
 package import MetadataState
 
@@ -19,6 +20,8 @@ package struct S3Credential: Sendable {
 /// Who signs with a key or a session that the replicated state knows, and what they may do there.
 package final class RecordedCaller: Sendable {
     let caller: Caller
+    /// Nil: the root user of the account.
+    let tenant: Tenant?
     /// By which the request was verified.
     let secretKey: String
     /// Of the access records in which that is so.
@@ -30,6 +33,7 @@ package final class RecordedCaller: Sendable {
 
     init(_ caller: Caller, secretKey: String, version: CommitPosition, token: String?, expiresAt: Int?) {
         self.caller = caller
+        tenant = Tenant(caller.principal)
         self.secretKey = secretKey
         self.version = version
         self.token = token

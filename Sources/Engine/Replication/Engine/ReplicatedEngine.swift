@@ -86,8 +86,9 @@ package final class ReplicatedEngine: CoordinatedEngine {
         keeper = BodyKeeper(
             node.bodies, publication: node.publication, settings: configuration.bodyKeeper,
             onReport: { node.post(.event(.bodies($0))) }
-        ) { ids in
-            let operation = stamp.operation(.change(.abandonBodies(ids)))
+        ) { change in
+            guard node.clusterVersion >= MetadataOperation.Payload.change(change).neededVersion else { return false }
+            let operation = stamp.operation(.change(change))
             let outcome: ProposalOutcome = await withCheckedContinuation { caller in
                 node.propose(operation.encoded, level: .majority, timeoutMilliseconds: timeout) { caller.resume(returning: $0) }
             }
@@ -118,6 +119,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     /// Begins to talk to the peers. - Returns: the address where they reach this node.
     package func start() async throws -> SocketAddress {
         clocks.start(node)
+        await startPromoter()
         let address = try await node.start()
         space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
         space.watchSnapshot(of: node, threads: readThreads)
@@ -139,6 +141,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         space.stop()
         clocks.stop()
         restorer.cancel()
+        await node.promotion.close()
         await outside.close()
         await keeper.close()
         await node.close()
@@ -242,15 +245,17 @@ extension ProposalOutcome {
         switch self {
         case .committed(_, let outcome): return .success(outcome)
         case .accepted: return .success(nil)
-        case .refused(.stopped(.removed)): return .failure(.removedNode)
         case .refused(let rejection):
-            let code: EngineError.Code =
+            let error: EngineError =
                 switch rejection {
-                case .tooLarge: .limitExceeded
-                case .overloaded, .timedOut, .notMember: .timeout
-                case .stopped, .storeDamaged: .unavailable
+                case .tooLarge: EngineError(.limitExceeded, "\(rejection)")
+                case .overloaded: .overloaded
+                case .timedOut, .notMember: EngineError(.timeout, "\(rejection)")
+                case .stopped(.removed): .removedNode
+                case .stopped(.superseded): .supersededNode
+                case .stopped, .storeDamaged: EngineError(.unavailable, "\(rejection)")
                 }
-            return .failure(EngineError(code, "\(rejection)"))
+            return .failure(error)
         case .unknown(let doubt):
             return .failure(EngineError(doubt == .timedOut ? .unknownTimeout : .unknownOutcome, "\(doubt)"))
         }
@@ -259,16 +264,14 @@ extension ProposalOutcome {
 
 extension EngineError {
     init(_ failure: ReadFailure) {
-        if failure == .stopped(.removed) {
-            self = .removedNode
-            return
-        }
-        let code: EngineError.Code =
+        self =
             switch failure {
-            case .tooStale, .behind: .staleRead
-            case .overloaded, .timedOut, .notMember: .timeout
-            case .stopped, .storeDamaged: .unavailable
+            case .tooStale, .behind: EngineError(.staleRead, "\(failure)")
+            case .overloaded: .overloaded
+            case .timedOut, .notMember: EngineError(.timeout, "\(failure)")
+            case .stopped(.removed): .removedNode
+            case .stopped(.superseded): .supersededNode
+            case .stopped, .storeDamaged: EngineError(.unavailable, "\(failure)")
             }
-        self.init(code, "\(failure)")
     }
 }

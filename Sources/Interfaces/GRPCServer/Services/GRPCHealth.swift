@@ -31,9 +31,11 @@ package final class GRPCHealth: Sendable {
     }
 
     /// For a server that is about to stop: clients go elsewhere.
-    package func stopServing() {
+    package func stopServing() { setAll(.notServing) }
+
+    package func setAll(_ status: Status) {
         change { statuses in
-            for service in statuses.keys { statuses[service] = .notServing }
+            for service in statuses.keys { statuses[service] = status }
         }
     }
 

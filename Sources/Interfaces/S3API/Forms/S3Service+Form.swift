@@ -1,4 +1,5 @@
 import Authorization
+import Fairness
 import HTTP1Server
 import NIOHTTP1
 import SharedOperations
@@ -28,12 +29,15 @@ extension S3Service {
         try await engine.awaitNewest()
         let admitted = try AdmittedRequest(
             fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
-        var put = admitted.request
-        put.facts.admit(try await operations.access.decide(put.facts))
-        put.body = try await S3RequestBody(
-            .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop)
-        do throws(S3Error) {
-            return HTTPResponse(toForm: fields, of: put, stored: try await perform(put))
-        } catch { throw body.failure ?? error }
+        return try await authority.inTurn(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
+            () async throws(S3Error) -> HTTPResponse in
+            var put = admitted.request
+            put.facts.admit(try await operations.access.decide(put.facts))
+            put.body = try await S3RequestBody(
+                .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop)
+            do throws(S3Error) {
+                return HTTPResponse(toForm: fields, of: put, stored: try await perform(put))
+            } catch { throw body.failure ?? error }
+        }
     }
 }

@@ -1,6 +1,7 @@
 package import Authorization
 package import Encryption
 package import Engines
+import Fairness
 package import HTTP1Server
 package import Logging
 import MetadataState
@@ -40,7 +41,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         let iam = IAMStore(
             engine: engine, accounts: configuration.credentials,
             sealer: SecretSealer(masterSecrets: configuration.masterSecrets), webIdentities: configuration.webIdentities)
-        authority = AccessAuthority(iam, clock: configuration.clock, logger: logger)
+        authority = AccessAuthority(iam, gate: configuration.gate, clock: configuration.clock, logger: logger)
         let credentials = authority.credentials
         self.operations = S3Operations(
             engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
@@ -98,6 +99,12 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.routed
             )
+            if let gate = authority.gate {
+                let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
+                call.work = admitted.request.facts.timedWork(byteCount: byteCount)
+                call.ticket = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
+                if case nil = call.ticket { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
+            }
             return try reply(to: consume admitted, call)
         } catch {
             // The key may have been made on another node a moment ago.
@@ -119,6 +126,23 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
+    /// Holds a request beyond its tenant's share until the gate admits or refuses it.
+    @inline(never)
+    private func wait(at gate: TenantGate, with admitted: AdmittedRequest, byteCount: UInt64, _ call: S3Call) -> HTTPReply {
+        .promised(holding: admitted.request.heldByteCount) { [self] promise in
+            gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { ticket in
+                promise.complete { [self] in
+                    guard let ticket else { return .now(response(.failure(.throttled), call)) }
+                    var resumed = call
+                    resumed.ticket = ticket
+                    do throws(S3Error) { return try reply(to: admitted, resumed) } catch {
+                        return .now(response(.failure(error), resumed))
+                    }
+                }
+            }
+        }
+    }
+
     private func reply(to admitted: consuming AdmittedRequest, _ call: S3Call) throws(S3Error) -> HTTPReply {
         let (body, eventLoop) = (call.request.body, call.request.eventLoop)
         var right = operations.access.rightAtHand(of: admitted.request.facts)
@@ -134,14 +158,20 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                     // The body of a request that is refused is not read.
                     let decided = if let right { right } else { try await operations.access.right(of: request.facts) }
                     request.facts.admit(decided)
-                    request.body = try await S3RequestBody(body, plan: plan, hashing: hashing, eventLoop: eventLoop)
+                    // Even a small body is streamed if its client waits for `100 Continue`.
+                    var timed: TimedBodyStream?
+                    if call.work == .write, case .streamed(let source) = body { timed = TimedBodyStream(source) }
+                    let source = timed.map { HTTPRequestBody.streamed($0) } ?? body
+                    request.body = try await S3RequestBody(source, plan: plan, hashing: hashing, eventLoop: eventLoop)
                     if request.operation.row.body == .document, case .streamed = request.body {
                         // As long as it takes, the caller's rights may go.
                         let document = try await request.body.collect(upTo: Self.documentByteCountMax)
                         request.body = .collected(document.bytes, document.digests)
                         request.facts = try await operations.access.decidedAgain(request.facts)
                     }
-                    return try await perform(request)
+                    let answer = try await perform(request)
+                    if let timed { authority.gate?.record(.write, since: timed.lastArrival) }
+                    return answer
                 }
             }
         }
@@ -235,6 +265,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     /// The last step of every request of S3: it is counted here.
     private func response(_ answered: consuming Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
         var response = self.response(to: call, answered)
+        if let ticket = call.ticket { authority.gate?.leave(ticket, after: call.timedWork(answeredBy: response)) }
         if !call.crossOriginHeaders.isEmpty { response.headers.add(contentsOf: call.crossOriginHeaders) }
         return response
     }
@@ -373,6 +404,20 @@ private struct S3Call: Sendable {
     var isNewest = false
     /// What a browser is told of its page's right to see the answer.
     var crossOriginHeaders = HTTPResponseHeaders()
+    /// Returned when the response's head is ready, so a slow download holds none.
+    var ticket: GateTicket?
+    var work: TimedWork?
+
+    var hasWholeBody: Bool { if case .collected = request.body { true } else { false } }
+
+    /// Failures, ranges and large bodies may have waited for a quorum or an outside store.
+    func timedWork(answeredBy response: HTTPResponse) -> TimedWork? {
+        if case .streamed = response.body { return nil }
+        switch response.status {
+        case .ok, .noContent, .notModified, .notFound: return hasWholeBody ? work : nil
+        default: return nil
+        }
+    }
 }
 
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.

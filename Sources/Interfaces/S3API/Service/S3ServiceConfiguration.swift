@@ -1,4 +1,5 @@
 package import Authorization
+package import Fairness
 import Glibc
 package import MetadataState
 package import SharedOperations
@@ -33,6 +34,8 @@ package struct S3ServiceConfiguration: Sendable {
     package var lifecycleDay = LifecycleDay.real
     /// For a node behind a proxy that terminates TLS.
     package var allowsCustomerKeysWithoutTLS = false
+    /// Nil: tenants are not held to their shares.
+    package var gate: TenantGate?
 
     package init(
         region: String = "us-east-1", credentials: S3CredentialStore, hostID: String = "rustfs-metadata",
