@@ -1,9 +1,7 @@
 import Addresses
 import Logging
 import NIOCore
-import NIOPosix
 import NIOSSL
-import NameLookup
 import Telemetry
 
 /// The connections that this node sends on. The leading lane comes first; the others follow when it is open, and end with it.
@@ -30,7 +28,7 @@ extension PeerTransport {
             laneKey: isBulk ? peer.contact.laneKey : peer.leading?.laneKey, transport: self)
         route.state = .active(connection)
         entered(count: 1)
-        connect(to: address).assumeIsolated().whenComplete { [self] result in
+        settings.connect(to: address, on: eventLoop).assumeIsolated().whenComplete { [self] result in
             if case .success(let channel) = result { track(channel) }
             entered(count: -1)
             do {
@@ -39,15 +37,6 @@ extension PeerTransport {
                 failed(connection, error)
             }
         }
-    }
-
-    private func connect(to address: NetworkAddress) -> EventLoopFuture<any Channel> {
-        var bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(.milliseconds(settings.connectMilliseconds))
-        for (option, value) in settings.socketOptions { bootstrap = bootstrap.channelOption(option, value: value) }
-        if let literal = try? SocketAddress(ipAddress: address.host, port: address.port) {
-            return bootstrap.connect(to: literal)
-        }
-        return bootstrap.resolver(NameResolver(on: eventLoop)).connect(host: address.host, port: address.port)
     }
 
     private func begin(_ connection: OutgoingConnection, on channel: any Channel, at address: NetworkAddress) throws {

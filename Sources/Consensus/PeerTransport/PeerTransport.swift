@@ -56,6 +56,8 @@ package final class PeerTransport: @unchecked Sendable {
     /// A class reference: calling through it boxes nothing.
     var delegate: (any PeerTransportDelegate)?
     private var admission: ((PeerIdentity) -> PeerRefusal?)?
+    /// Answers the question of a `PeerCaller`, with a future of `eventLoop`. Nil: calls are turned away.
+    package var answerCall: (([UInt8]) -> EventLoopFuture<[UInt8]>?)?
     var listener: (any Channel)?
     /// Ascending by node.
     var peers: [Peer] = []
@@ -151,6 +153,7 @@ package final class PeerTransport: @unchecked Sendable {
             phase = .closed
             delegate = nil
             admission = nil
+            answerCall = nil
             timer?.cancel()
             timer = nil
             listener?.close(promise: nil)

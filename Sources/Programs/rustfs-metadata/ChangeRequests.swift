@@ -4,6 +4,7 @@ import Authorization
 import Engines
 import MetadataState
 import NIOHTTP1
+import RustFSMetadata
 import SharedOperations
 import TextFormats
 
@@ -85,21 +86,5 @@ extension ChangesDocument {
                     actor: record.cause.actor, revision: record.revision == 0 ? nil : record.revision)
             },
             position: FeedPosition(history: page.history, position: page.end).text)
-    }
-}
-
-extension ChangeRecord.Kind {
-    fileprivate var name: String {
-        switch self {
-        case .objectCreated: "object-created"
-        case .objectDeleted: "object-deleted"
-        case .deleteMarkerCreated: "delete-marker-created"
-        case .tagsChanged: "tags-changed"
-        case .accessControlListChanged: "acl-changed"
-        case .metadataChanged: "metadata-changed"
-        case .bucketCreated: "bucket-created"
-        case .bucketDeleted: "bucket-deleted"
-        case .bucketChanged: "bucket-changed"
-        }
     }
 }

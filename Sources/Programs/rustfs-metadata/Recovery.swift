@@ -12,6 +12,7 @@ struct EngineStop: Sendable {
 }
 
 /// Brings a node back that has stopped for lack of space or file descriptors: waits until there are some, and restarts the program.
+/// A promotion and a reader that must join anew need the same restart.
 final class Recovery: Sendable {
     /// For the requests in flight. New ones are refused meanwhile, so this is shorter than for a shutdown.
     static let graceDuration = Duration.seconds(3)
@@ -42,7 +43,7 @@ final class Recovery: Sendable {
         guard let stop else { return nil }
         switch stop.remedy {
         case .restart: return stop.reason
-        case .reopening: return obstacle.withLock { $0 }.map { "\(stop.reason); \($0)" }
+        case .reopening, .promotion: return obstacle.withLock { $0 }.map { "\(stop.reason); \($0)" }
         case .intervention: return nil
         }
     }
@@ -51,7 +52,9 @@ final class Recovery: Sendable {
     func watch(_ engine: some ServedEngine) async {
         try? await cancelWhenGracefulShutdown { [self] in
             while true {
-                if let stop = await engine.fault(), stop.remedy == .reopening { return try await prepare(after: stop.reason) }
+                if let stop = await engine.fault(), stop.remedy == .reopening || stop.remedy == .promotion {
+                    return try await prepare(after: stop.reason, isPromotion: stop.remedy == .promotion)
+                }
                 try await Task.sleep(for: Self.interval)
             }
         }
@@ -71,11 +74,13 @@ final class Recovery: Sendable {
     }
 
     /// Returns when a restart can succeed.
-    private func prepare(after reason: String) async throws {
-        logger.warning(
-            "Storage has run out of space or file descriptors; the server will restart itself when enough are available",
-            metadata: ["reason": "\(reason)"])
-        try await Task.sleep(for: restart.delay)
+    private func prepare(after reason: String, isPromotion: Bool = false) async throws {
+        if StopRemedy(failure: reason) == .reopening {
+            logger.warning(
+                "Storage has run out of space or file descriptors; the server will restart itself when enough are available",
+                metadata: ["reason": "\(reason)"])
+        }
+        if !isPromotion { try await Task.sleep(for: restart.delay) }
         var logged: String?
         while true {
             let (shortage, fault) = try await NIOThreadPool.singleton.runIfActive { [self] in
@@ -88,7 +93,7 @@ final class Recovery: Sendable {
             logged = lacking
             try await Task.sleep(for: Self.interval)
         }
-        logger.notice("The server is restarting itself", metadata: ["restarts": "\(restart.count + 1)"])
+        logger.notice("The server is restarting itself", metadata: ["restarts": "\(restart.count + 1)", "reason": "\(reason)"])
         restarting.store(true, ordering: .relaxed)
         Task { [self] in
             try? await Task.sleep(for: Self.closingDurationMax)

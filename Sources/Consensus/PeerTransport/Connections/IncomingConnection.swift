@@ -12,6 +12,9 @@ final class IncomingConnection: ChannelInboundHandler {
         /// The lane is not known: bytes are not yet TLS'.
         case opening
         case handshaking
+        /// The question of a call is arriving.
+        case called
+        case answering
         case open
         case closed
     }
@@ -51,7 +54,7 @@ final class IncomingConnection: ChannelInboundHandler {
 
     var address: SocketAddress? { context?.remoteAddress }
     var isOpen: Bool { phase == .open }
-    var isHandshaking: Bool { phase == .opening || phase == .handshaking }
+    var isHandshaking: Bool { phase == .opening || phase == .handshaking || phase == .called }
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
@@ -104,10 +107,17 @@ final class IncomingConnection: ChannelInboundHandler {
             }
             if phase == .handshaking {
                 guard let hello = try reader.next(from: &input) else { return }
-                guard hello.kind == .hello(lane) else { throw .malformedHandshake }
-                timeout?.cancel()
-                transport.answer(self, hello, lane: lane)
+                if hello.kind == .call, lane == .control {
+                    guard transport.takesCall(hello) else { return close() }
+                    decoder = PeerFrameDecoder(byteCountMax: transport.settings.frameByteCountMax[lane])
+                    phase = .called
+                } else {
+                    guard hello.kind == .hello(lane) else { throw .malformedHandshake }
+                    timeout?.cancel()
+                    transport.answer(self, hello, lane: lane)
+                }
             }
+            if phase == .called, let question = try decoder.next(from: &input) { answer(question) }
             // What is received may lead to the end of this very connection.
             while phase == .open, let body = try decoder.next(from: &input) {
                 frameCount += 1
@@ -118,6 +128,16 @@ final class IncomingConnection: ChannelInboundHandler {
             }
         } catch {
             transport.broke(self, error, address: context.remoteAddress)
+        }
+    }
+
+    private func answer(_ question: ByteBuffer) {
+        guard let answer = transport.answerCall?(Array(question.readableBytesView)) else { return close() }
+        timeout?.cancel()
+        phase = .answering
+        answer.assumeIsolated().whenComplete { [self] result in
+            guard phase == .answering, let context, case .success(let bytes) = result else { return close() }
+            context.writeAndFlush(wrapOutboundOut(PeerFrame.whole(bytes))).assumeIsolated().whenComplete { [self] _ in close() }
         }
     }
 
@@ -200,7 +220,7 @@ final class IncomingConnection: ChannelInboundHandler {
     func close() {
         guard phase != .closed else { return }
         // A client in its handshake would not answer a farewell of TLS, and until then the connection would count.
-        let end = isHandshaking ? belowTLS ?? context : context
+        let end = phase != .open ? belowTLS ?? context : context
         phase = .closed
         timeout?.cancel()
         end?.close(promise: nil)

@@ -120,7 +120,7 @@ final class OutgoingConnection: ChannelInboundHandler {
 
     private func take(_ answer: PeerHandshake) throws(PeerWireFault) {
         switch answer.kind {
-        case .hello: throw .malformedHandshake
+        case .hello, .call: throw .malformedHandshake
         case .refusal(let reason): transport.refused(self, by: expected.node, reason)
         case .welcome(let lane):
             let version = answer.versions.lowerBound

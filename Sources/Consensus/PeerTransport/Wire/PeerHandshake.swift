@@ -7,6 +7,8 @@ package struct PeerHandshake: Sendable, Hashable {
         case hello(PeerLane)
         case welcome(PeerLane)
         case refusal(PeerRefusal)
+        /// In place of a hello: one frame follows, and one frame answers it (`PeerCaller`).
+        case call
     }
 
     package var kind: Kind
@@ -61,6 +63,7 @@ extension PeerHandshake {
             case .hello(let lane): (1, lane.rawValue)
             case .welcome(let lane): (2, lane.rawValue)
             case .refusal(let reason): (3, reason.rawValue)
+            case .call: (4, 0)
             }
         buffer.writeInteger(code)
         buffer.writeInteger(detail)
@@ -101,6 +104,7 @@ extension PeerHandshake {
             guard let lane = PeerLane(rawValue: detail) else { throw .malformedHandshake }
             kind = code == 1 ? .hello(lane) : .welcome(lane)
         case 3: kind = .refusal(PeerRefusal(rawValue: detail) ?? .other)
+        case 4 where detail == 0: kind = .call
         default: throw .malformedHandshake
         }
         versions = lowest...highest

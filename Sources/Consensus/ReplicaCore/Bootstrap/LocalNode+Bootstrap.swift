@@ -17,7 +17,7 @@ extension LocalNode {
         case .refusal(let refusal): refused(refusal, by: sender)
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotRequest, .snapshotChunk, .snapshotAnswer, .command,
             .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
-            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store:
+            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store, .vitals, .introduction, .autopilot:
             break
         }
     }

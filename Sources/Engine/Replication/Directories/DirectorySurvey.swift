@@ -110,6 +110,8 @@ struct DirectorySurvey {
     /// Whether a directory is without what its mark, or the content of the others, proves that it had. This is all there is to go by at
     /// the first start on data of a release that made no marks. Each rule holds wherever a node's very first start is cut off.
     private func lacksData(_ part: DirectoryPart) -> Bool {
+        // The marks still tell whether the right disks are mounted.
+        if identity?.isMoving == true, part != .bodies { return false }
         let directory = self[part]
         let isMarked = directory.finding.mark != nil
         switch part {

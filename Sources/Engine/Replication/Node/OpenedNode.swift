@@ -23,10 +23,12 @@ struct OpenedNode {
     var replica: Replica
     var metrics: ReplicationMetrics
     var bodies: NodeBodies
+    var promotion: PromotionState
 }
 
 /// What a node is given to do with the bodies of large objects.
 struct NodeBodies: Sendable {
+    let path: String
     let store: ObjectDataStore
     let ledger: BodyLedger
     let hold: RestoreHold
@@ -37,6 +39,7 @@ struct NodeBodies: Sendable {
     /// Opens the files. Blocks.
     init(_ configuration: ReplicatedEngineConfiguration, reserve: SpaceReserve, threads: NIOThreadPool) throws {
         let node = configuration.node
+        path = configuration.objectDataPath
         store = try ObjectDataStore.open(
             configuration.objectDataPath, node.fileSystem, node: UInt16(truncatingIfNeeded: node.nodeID.rawValue),
             threadCount: configuration.bodyThreadCount, node.logger)
@@ -89,6 +92,7 @@ extension RaftNode {
         do {
             // Nothing is received yet: what is half written is of earlier starts.
             try bodies.store.removeTemporaryFiles()
+            try PromotionOpening(configuration: configuration, bodiesPath: bodies.path).run()
             let opened = try recover(configuration, bodies, relay)
             let node = RaftNode(opened, group: MultiThreadedEventLoopGroup(numberOfThreads: 2))
             relay.connect(node)
@@ -127,11 +131,15 @@ extension RaftNode {
             // A directory that was refused until here belongs to no node yet, and `engine_type: local` may go on with it.
             let identityFile = NodeIdentityFile(
                 dataDirectory: configuration.dataDirectory, fileSystem: configuration.fileSystem)
-            var (contents, isKnown) = try identify(identityFile, configuration.nodeID)
+            var (contents, isKnown) = try identify(identityFile, configuration)
             if contents.cluster == nil, let cluster = machine.state.foundedCluster(by: contents.identity) {
                 contents = try failing(RaftNodeError.identity) { () throws(NodeIdentityError) in try identityFile.join(cluster)
                 }
             }
+            if case .following = contents.standing, machine.state.genesis != nil {
+                contents = try identityFile.record(.ordinary)
+            }
+            let informed = machine.state.genesis == nil ? configuration.knowing(contents.standing) : configuration
             let (log, recovered) = try openLog(configuration, contents, machine, storage, isKnown: isKnown)
             let stored = recovered.stored(applied: machine.appliedIndex)
             let newest = try failing(RaftNodeError.state) { () throws(StateStorageError) in try storage.newestSnapshot() }
@@ -140,7 +148,7 @@ extension RaftNode {
                 replica = try Replica(
                     ReplicaStart(
                         identity: contents.identity, start: contents.startCount, stored: stored, state: machine.state,
-                        snapshot: newest, configured: configuration.configuredNodes, joined: contents.cluster,
+                        snapshot: newest, configured: informed.configuredNodes, joined: contents.cluster,
                         logByteCount: log.byteCount, seed: .random(in: 0 ... .max), bodies: .unknown),
                     settings: configuration.replica)
             } catch { throw RaftNodeError.start(error) }
@@ -148,6 +156,9 @@ extension RaftNode {
                 try storage.finding()
             }
             if let finding { replica.handle(.recalled(finding), at: BootClock.now) }
+            if let reason = contents.standing.stopReason(in: contents.cluster) {
+                replica.handle(.halt(reason), at: BootClock.now)
+            }
             configuration.logger.notice(
                 "The node is open",
                 metadata: [
@@ -161,9 +172,10 @@ extension RaftNode {
                 publication: publication, bodies: bodies, metrics: metrics
             ) { relay.post(.applier($0)) }
             return OpenedNode(
-                configuration: configuration, identity: contents.identity, identityFile: identityFile, storage: storage,
+                configuration: informed, identity: contents.identity, identityFile: identityFile, storage: storage,
                 writer: try startThreads(log, applier, metrics, relay), applier: applier,
-                publication: publication, replica: replica, metrics: metrics, bodies: bodies)
+                publication: publication, replica: replica, metrics: metrics, bodies: bodies,
+                promotion: PromotionState(contents.standing))
         } catch {
             store.close()
             throw error
@@ -189,12 +201,15 @@ extension RaftNode {
 
     /// - Returns: who the directory is, and whether it was before.
     private static func identify(
-        _ file: NodeIdentityFile, _ node: NodeID
+        _ file: NodeIdentityFile, _ configuration: RaftNodeConfiguration
     ) throws -> (contents: NodeIdentityFile.Contents, isKnown: Bool) {
         try failing(RaftNodeError.identity) { () throws(NodeIdentityError) in
             let isKnown = try file.load() != nil
-            if !isKnown { _ = try file.create(node: node) }
-            return (try file.countStart(of: node), isKnown)
+            if !isKnown {
+                _ = try file.create(
+                    node: configuration.nodeID, incarnation: configuration.incarnation ?? Incarnation(.random(in: 1 ... .max)))
+            }
+            return (try file.countStart(of: configuration.nodeID), isKnown)
         }
     }
 
@@ -202,17 +217,7 @@ extension RaftNode {
         _ configuration: RaftNodeConfiguration, _ contents: NodeIdentityFile.Contents, _ machine: ReplicatedStateMachine,
         _ storage: StateStorage, isKnown: Bool
     ) throws -> (log: SegmentedLog, recovered: RecoveredLog) {
-        // A log belongs to a disk, whatever cluster that joins later.
-        let identity = LogIdentity(
-            clusterID: LogIdentity.ClusterID(high: 1, low: contents.identity.incarnation.rawValue), groupID: 0,
-            nodeID: contents.identity.node.rawValue)
-        let open = { () throws in
-            try failing(RaftNodeError.log) { () throws(LogError) in
-                try SegmentedLog.open(
-                    directory: configuration.logDirectory, fileSystem: configuration.fileSystem, identity: identity,
-                    settings: configuration.log, expecting: isKnown && contents.cluster != nil ? .existing : .any)
-            }
-        }
+        let open = { try configuration.openLog(of: contents.identity, isExpected: isKnown && contents.cluster != nil) }
         let (log, recovered) = try open()
         for finding in recovered.report.findings {
             configuration.logger.notice(
@@ -239,5 +244,19 @@ extension RaftNode {
         _ wrap: (Failure) -> RaftNodeError, _ body: () throws(Failure) -> Value
     ) throws -> Value {
         do throws(Failure) { return try body() } catch { throw wrap(error) }
+    }
+}
+
+extension RaftNodeConfiguration {
+    /// Recovers the log. Blocks. - Parameter isExpected: otherwise an empty one is made if there is none.
+    func openLog(of own: NodeIdentity, isExpected: Bool) throws -> (log: SegmentedLog, recovered: RecoveredLog) {
+        // A log belongs to a disk, whatever cluster that joins later.
+        let identity = LogIdentity(
+            clusterID: LogIdentity.ClusterID(high: 1, low: own.incarnation.rawValue), groupID: 0, nodeID: own.node.rawValue)
+        do throws(LogError) {
+            return try SegmentedLog.open(
+                directory: logDirectory, fileSystem: fileSystem, identity: identity, settings: log,
+                expecting: isExpected ? .existing : .any)
+        } catch { throw RaftNodeError.log(error) }
     }
 }

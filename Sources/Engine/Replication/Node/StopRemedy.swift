@@ -5,6 +5,8 @@ package import ReplicaCore
 package enum StopRemedy: Sendable, Equatable {
     /// Space or file descriptors ran out. Once there are some again, opening the stores anew is as safe as after a crash.
     case reopening
+    /// A promotion goes on when the stores are opened anew. There is nothing to wait for.
+    case promotion
     /// The disk has failed, or something else that may or may not last. The node does not go on by itself: after a failed fsync it is
     /// unknown what the disk holds. Whether to restart it is left to its supervisor.
     case restart
@@ -24,7 +26,8 @@ package enum StopRemedy: Sendable, Equatable {
 
     package init(_ reason: StopReason) {
         switch reason {
-        case .shutdown, .removed, .diverged: self = .intervention
+        case .shutdown, .removed, .diverged, .frozen, .superseded: self = .intervention
+        case .reopening: self = .promotion
         // Only a newer program can apply the entry.
         case .applyFailed(let detail) where detail.contains("unknown to this build"): self = .intervention
         case .logFailed(let detail), .applyFailed(let detail), .installFailed(let detail): self.init(failure: detail)

@@ -29,7 +29,7 @@ struct ReplacementFiles: Sendable {
         return false
     }
 
-    private func copy(_ body: StoredBody, to path: String) async throws(BackupError) {
+    func copy(_ body: StoredBody, to path: String) async throws(BackupError) {
         let fileSystem = source.fileSystem
         let file = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) in
             try BackupError.files { () throws(FileSystemError) in try fileSystem.removeAll(path) }

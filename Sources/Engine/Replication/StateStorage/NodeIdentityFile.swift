@@ -16,6 +16,10 @@ package struct NodeIdentityFile: Sendable {
         package var isRemoved = false
         /// Starts so far. No two starts of a disk have the same count.
         package var startCount: UInt64
+        package var standing = Standing.ordinary
+
+        /// The node is between two clusters, and its store or log may be set aside.
+        package var isMoving: Bool { standing.stopReason(in: cluster) == .reopening }
 
         package init(identity: NodeIdentity, cluster: ClusterID?, startCount: UInt64) {
             self.identity = identity
@@ -41,7 +45,7 @@ package struct NodeIdentityFile: Sendable {
     package func load() throws(NodeIdentityError) -> Contents? {
         let bytes: [UInt8]
         do throws(FileSystemError) {
-            bytes = try fileSystem.readFile(path, byteCountMax: Contents.byteCount + 1)
+            bytes = try fileSystem.readFile(path, byteCountMax: Contents.byteCountMax)
         } catch {
             guard error.code == .notFound else { throw .fileSystem(error) }
             return nil
@@ -114,6 +118,17 @@ package struct NodeIdentityFile: Sendable {
         return try store(contents)
     }
 
+    /// Records a step of a promotion, which alone may change the cluster.
+    ///
+    /// - Throws: `.missing`.
+    @discardableResult
+    package func record(_ standing: Standing, in cluster: ClusterID? = nil) throws(NodeIdentityError) -> Contents {
+        var contents = try existing()
+        contents.standing = standing
+        if let cluster { (contents.cluster, contents.isRemoved) = (cluster, false) }
+        return try store(contents)
+    }
+
     private func existing() throws(NodeIdentityError) -> Contents {
         guard let contents = try load() else { throw .missing(path: path) }
         return contents
@@ -138,6 +153,7 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
     case anotherNode(directory: String, belongsTo: NodeID, configured: NodeID)
     case anotherCluster(directory: String, belongsTo: ClusterID, joining: ClusterID)
     case removed(directory: String, node: NodeID, cluster: ClusterID)
+    case superseded(directory: String, cluster: ClusterID, by: ClusterID)
 
     package var description: String {
         switch self {
@@ -152,6 +168,8 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
             "\(directory) belongs to cluster \(cluster), and cannot join \(joining)"
         case .removed(let directory, let node, let cluster):
             "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used"
+        case .superseded(let directory, let cluster, let successor):
+            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster. See docs/operations/sites.md"
         }
     }
 }
@@ -162,6 +180,10 @@ extension NodeIdentityFile.Contents {
     package static let magic = Array("RFSMNODE".utf8)
     package static let layoutVersion: UInt32 = 1
     package static let byteCount = 49
+    /// With a standing. Earlier builds refuse it, as they must: they would let the node take part in its old cluster.
+    package static let standingLayoutVersion: UInt32 = 3
+    /// More than two lists of members take.
+    static let byteCountMax = 256 << 10
 
     /// What the node is to the cluster.
     package enum Membership: UInt8, Sendable, CaseIterable {
@@ -172,11 +194,12 @@ extension NodeIdentityFile.Contents {
 
     func encode() -> [UInt8] {
         var bytes = Self.magic
-        bytes.appendLittleEndian(Self.layoutVersion)
+        bytes.appendLittleEndian(standing == .ordinary ? Self.layoutVersion : Self.standingLayoutVersion)
         bytes.append(identity)
         bytes.append((cluster == nil ? Membership.none : isRemoved ? .removed : .member).rawValue)
         bytes.appendLittleEndian(cluster?.rawValue ?? 0)
         bytes.appendLittleEndian(startCount)
+        if standing != .ordinary { bytes.append(standing: standing) }
         bytes.appendLittleEndian(bytes.checksum)
         return bytes
     }
@@ -186,7 +209,7 @@ extension NodeIdentityFile.Contents {
             var reader = BytesReader(bytes)
             guard try reader.readBytes(Self.magic.count) == Self.magic else { throw .invalid(field: "magic") }
             let version = try reader.readUInt32()
-            guard version == Self.layoutVersion else {
+            guard version == Self.layoutVersion || version == Self.standingLayoutVersion else {
                 throw .unknownCode(field: Self.versionField, code: UInt64(version))
             }
             identity = try reader.readIdentity("node")
@@ -195,6 +218,7 @@ extension NodeIdentityFile.Contents {
             cluster = membership == .none ? nil : ClusterID(clusterValue)
             isRemoved = membership == .removed
             startCount = try reader.readUInt64()
+            if version == Self.standingLayoutVersion { standing = try reader.readStanding() }
             let checksum = try reader.readUInt32()
             try reader.expectEnd()
             guard checksum == Array(bytes.dropLast(4)).checksum else {

@@ -41,6 +41,8 @@ package final class StateStorage: Sendable {
         var taking: String { "\(snapshots)/taking" }
         var incoming: String { "\(snapshots)/incoming" }
         var restoring: String { "\(snapshots)/restoring" }
+        /// A checkpoint on which a promotion tries out the log.
+        var rehearsal: String { "\(keyValue)/rehearsal" }
     }
 
     /// What the state's directory is now, and those it was before that somebody may still read.
@@ -142,7 +144,9 @@ package final class StateStorage: Sendable {
         }
         try StateStorageError.files { () throws(FileSystemError) in
             for name in installed where name != pointer?.directoryName { try fileSystem.removeAll("\(directory)/\(name)") }
-            for path in [paths.taking, "\(paths.taking).tmp", paths.restoring] { try fileSystem.removeAll(path) }
+            for path in [paths.taking, "\(paths.taking).tmp", paths.restoring, paths.rehearsal] {
+                try fileSystem.removeAll(path)
+            }
             try ExportedCheckpoints.removeAll(in: directory, fileSystem: fileSystem)
         }
     }
@@ -171,7 +175,7 @@ package final class StateStorage: Sendable {
         }
     }
 
-    private static func isStoreFile(_ name: String) -> Bool {
+    static func isStoreFile(_ name: String) -> Bool {
         RocksDBFileName(name) != nil || ["IDENTITY", "LOCK", "LOG"].contains(name) || name.hasPrefix("LOG.old.")
             || name.hasSuffix(".dbtmp")
     }

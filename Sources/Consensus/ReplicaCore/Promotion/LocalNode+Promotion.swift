@@ -1,0 +1,47 @@
+import Raft
+
+/// What the nodes of a promoted cluster still have to do.
+extension LocalNode {
+    /// The notices for the nodes of the clusters that this one descends from, the oldest first.
+    package var successions: [Succession] {
+        guard let genesis, let founder = genesis.configuration.voters.first else { return [] }
+        return topology.predecessors.map {
+            Succession(
+                predecessor: $0.cluster, successor: genesis.cluster, fork: LogEnd(term: $0.forkTerm, index: $0.forkIndex),
+                committed: $0.committedIndex, founder: founder, survivors: genesis.members)
+        }
+    }
+
+    /// Who gets those notices: all old members but those that are heard in this cluster.
+    package var formerMembers: [Member] {
+        guard isMember, !topology.isReader(id) else { return [] }
+        var former: [Member] = []
+        for member in topology.predecessors.flatMap(\.members) where !former.contains(member) {
+            if members.member(member.node)?.identity != member.identity || !hears(member.node, at: now) {
+                former.append(member)
+            }
+        }
+        return former
+    }
+
+    func hears(_ node: NodeID, at now: ClockReading) -> Bool {
+        node == id || peers[node]?.isHeard(within: settings.unreachableMilliseconds, at: now) == true
+    }
+
+    /// The leader gives each survivor its vote when that has caught up, plan or no plan. This is no `MembershipOperation`, so a
+    /// survivor that has died holds up nothing.
+    mutating func promoteSurvivor() {
+        guard !topology.pendingVoters.isEmpty, !core.hasUnappliedChange, !core.configuration.isJoint else { return }
+        guard let ready = topology.pendingVoters.first(where: { isReadyToVote($0) }) else { return }
+        let change = ConfigurationChange([MembershipStep(.addVoter, ready)], context: MemberContext([]).encoded())
+        // A refusal passes, and the next tick tries again.
+        _ = try? core.proposeChange(change, isForced: false)
+    }
+
+    private func isReadyToVote(_ node: NodeID) -> Bool {
+        guard let genesis, let progress = core.progress(of: node), progress.isActive, progress.state == .replicate,
+            hears(node, at: now), keepsUp(node)
+        else { return false }
+        return bodyReport(of: node)?.missingCount(upTo: genesis.index) == 0
+    }
+}

@@ -1,0 +1,88 @@
+import MetadataState
+
+/// What one node asks of another in a promotion (docs/formats/promotion.md). Each call may be repeated.
+package enum PromotionCall: Hashable, Sendable {
+    case survey
+    /// The caller's cluster has superseded these.
+    case announce([Succession])
+    /// A step of the promotion of that cluster with those survivors.
+    case step(Step, of: ClusterID, survivors: [Member])
+
+    package enum Step: UInt8, Hashable, Sendable, CaseIterable {
+        /// Find out what would be lost, and change nothing.
+        case rehearse = 1
+        case freeze = 2
+        case found = 3
+        case recall = 4
+    }
+
+    static let layoutVersion: UInt8 = 1
+
+    package func encoded() -> [UInt8] {
+        var bytes = [Self.layoutVersion]
+        switch self {
+        case .survey: bytes += [1]
+        case .announce(let successions):
+            bytes += [2]
+            bytes.append(successions: successions)
+        case .step(let step, let cluster, let survivors):
+            bytes += [3, step.rawValue]
+            bytes.appendLittleEndian(cluster.rawValue)
+            bytes.append(survivors)
+        }
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(DecodingFault) {
+        var reader = BytesReader(bytes)
+        try reader.readVersion(Self.layoutVersion)
+        switch try reader.readUInt8() {
+        case 1: self = .survey
+        case 2: self = .announce(try reader.readSuccessions())
+        case 3:
+            self = .step(
+                try reader.readCode("step"), of: ClusterID(try reader.readUInt64()), survivors: try reader.readSurvivors())
+        case let code: throw .unknownCode(field: "call", code: UInt64(code))
+        }
+        try reader.expectEnd()
+    }
+}
+
+package enum PromotionAnswer: Hashable, Sendable {
+    /// As the node is after the call.
+    case report(MemberReport)
+    case loss(PromotionLoss)
+    /// The step does not fit what the node is doing now.
+    case busy
+    case failed(String)
+
+    package func encoded() -> [UInt8] {
+        var bytes = [PromotionCall.layoutVersion]
+        switch self {
+        case .report(let report):
+            bytes += [1]
+            bytes.append(report: report)
+        case .loss(let loss):
+            bytes += [2]
+            bytes.append(loss: loss)
+        case .busy: bytes += [3]
+        case .failed(let reason):
+            bytes += [4]
+            bytes.appendBlob(Array(reason.utf8.prefix(BytesReader.promotionTextByteCountMax)))
+        }
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(DecodingFault) {
+        var reader = BytesReader(bytes)
+        try reader.readVersion(PromotionCall.layoutVersion)
+        switch try reader.readUInt8() {
+        case 1: self = .report(try reader.readMemberReport())
+        case 2: self = .loss(try reader.readLoss())
+        case 3: self = .busy
+        case 4: self = .failed(try reader.readPromotionText("reason"))
+        case let code: throw .unknownCode(field: "answer", code: UInt64(code))
+        }
+        try reader.expectEnd()
+    }
+}

@@ -1,0 +1,101 @@
+import Engines
+import Logging
+import MetadataState
+import Raft
+import ReplicaCore
+import Synchronization
+
+/// How the nodes of a superseded cluster learn of it: they are told, they ask a member that has turned them away, or they find a
+/// notice in an outside store.
+extension Promoter {
+    func heed(_ notices: [Succession]) async {
+        guard let (cluster, start) = await onLoop({ ($0.replica.local.cluster, $0.replica.local.start) }),
+            let notice = notices.first(where: { $0.predecessor == cluster })
+        else { return }
+        await exclusively { own in
+            guard let next = own.standing.reaction(to: notice, as: own.identity, in: own.cluster, start: start) else {
+                return nil
+            }
+            try await adopt(next)
+            return nil
+        }
+    }
+
+    /// A superseded node stops even if its disk cannot record that.
+    private func adopt(_ standing: Standing) async throws {
+        do { try await record(standing) } catch {
+            if case .superseded(let successor) = standing { await halt(.superseded(successor)) }
+            throw error
+        }
+    }
+
+    func inquire(of member: NodeID) async {
+        guard let own = await report(), own.version >= .sites else { return }
+        await heed(await survey(own.members.filter { $0.node == member }, .survey).flatMap(\.successions))
+    }
+
+    /// Runs until it is cancelled. A cluster that was never promoted makes no calls.
+    func exchangeNotices() async {
+        repeat {
+            if case .frozen = node.promotion.standing {
+                await lookAround()
+            } else if let former = await onLoop({ $0.replica.local.formerMembers }) {
+                await tell(former)
+            }
+        } while (try? await Task.sleep(for: .milliseconds(settings.noticeMilliseconds))) != nil
+    }
+
+    private func tell(_ former: [Member]) async {
+        node.promotion.values.withLock { values in
+            values.rivals = values.rivals.filter { rival in former.contains { $0.node == rival.key } }
+        }
+        guard !former.isEmpty, let own = await report() else { return }
+        let reports = await survey(former, .announce(own.successions))
+        for other in reports {
+            let rival = own.isRival(of: other) ? other.cluster : nil
+            if let rival, !node.rivals.contains(rival) {
+                node.logger.critical(
+                    "Another site was promoted too, and both accept writes: keep one, and rejoin the nodes of the other",
+                    metadata: ["cluster": "\(rival)", "node": "\(other.node)"])
+            }
+            node.promotion.values.withLock { $0.rivals[other.node] = rival }
+        }
+        await heed(reports.flatMap(\.successions))
+    }
+
+    /// A frozen node does not depend on the operator's command to come to an end.
+    private func lookAround() async {
+        guard let before = await report() else { return }
+        let others = await survey(before.members, .survey)
+        await heed(others.flatMap(\.successions))
+        guard before.mayThaw(among: others) else { return }
+        await exclusively { own in
+            if own.standing == before.standing { try await record(.ordinary) }
+            return nil
+        }
+    }
+
+    /// Runs until it is cancelled. The stores may be all that two sites can both reach.
+    func exchangeNoticesThroughStores() async {
+        var posted: Set<ClusterID> = []
+        repeat {
+            guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
+                own.standing.stopReason(in: cluster) == nil
+            else { continue }
+            for succession in own.successions where !posted.contains(succession.predecessor) {
+                let notice = SuccessionNotice(
+                    predecessor: "\(succession.predecessor)", successor: "\(cluster)", forkIndex: succession.fork.index.rawValue
+                )
+                if await engine.outside.post(notice) { posted.insert(succession.predecessor) }
+            }
+            guard let notice = await engine.outside.notice(about: "\(cluster)"), let successor = UInt64(notice.successor) else {
+                continue
+            }
+            await exclusively { own in
+                // This notice does not name the survivors, so a node that has frozen meanwhile waits for a call.
+                if own.standing.stopReason(in: cluster) == nil { try await adopt(.superseded(by: ClusterID(successor))) }
+                return nil
+            }
+        } while (try? await Task.sleep(for: .milliseconds(settings.storeNoticeMilliseconds))) != nil
+    }
+}

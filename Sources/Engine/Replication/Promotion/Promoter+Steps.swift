@@ -1,0 +1,192 @@
+import Backup
+import BodyIdentity
+import BodyReplication
+import FileAccess
+import KeyValueStore
+import Logging
+import NIOPosix
+import Raft
+import RaftStorage
+import ReplicaCore
+import Synchronization
+
+/// What a node does when it is called.
+extension Promoter {
+    /// So many entries at the end of the log are searched for the last write.
+    private static let datedCountMax: UInt64 = 1000
+
+    func answer(_ question: PromotionCall) async -> PromotionAnswer {
+        switch question {
+        case .survey: break
+        case .announce(let notices): await heed(notices)
+        case .step(let step, let cluster, let survivors):
+            let answer = await exclusively { own -> PromotionAnswer? in
+                guard own.cluster == cluster, survivors.contains(where: { $0.identity == own.identity }) else { return .busy }
+                return try await perform(step, of: cluster, survivors, own)
+            }
+            if let answer { return answer }
+        }
+        return await report().map { .report($0) } ?? .busy
+    }
+
+    /// One step at a time, each on a report that no other step can outdate.
+    @discardableResult
+    func exclusively(_ body: (MemberReport) async throws -> PromotionAnswer?) async -> PromotionAnswer? {
+        guard !node.promotion.values.withLock({ exchange(&$0.isBusy, with: true) }) else { return .busy }
+        defer { node.promotion.values.withLock { $0.isBusy = false } }
+        guard let own = await report() else { return .busy }
+        do { return try await body(own) } catch {
+            node.logger.error("A step of a promotion failed", metadata: ["error": "\(error)"])
+            return .failed("\(error)")
+        }
+    }
+
+    /// - Returns: nil: it is done.
+    private func perform(
+        _ step: PromotionCall.Step, of cluster: ClusterID, _ survivors: [Member], _ own: MemberReport
+    ) async throws -> PromotionAnswer? {
+        let nodes = survivors.map(\.node)
+        guard own.leader == nil, own.standing.mayFreeze(with: nodes, in: cluster), await node.reasonOfStop() != .reopening
+        else {
+            return .busy
+        }
+        switch (step, own.standing) {
+        case (.rehearse, _): return .loss(try await rehearse(nodes, own))
+        case (.freeze, .frozen(_, let end)): try await record(.frozen(survivors: survivors, end: end))
+        case (.freeze, _): try await freeze(with: survivors)
+        case (.found, .frozen(let pledged, let end)) where pledged.map(\.node) == nodes && own.hasState && !own.isDamaged:
+            let succession = Succession(
+                predecessor: cluster, successor: ClusterID(.random(in: 1 ... .max)), fork: end,
+                committed: min(own.applied, end.index), founder: own.node, survivors: survivors)
+            try await record(.founding(succession))
+        case (.recall, .following(let departure)) where departure.end != nil && !own.hasState:
+            try await record(.returning(departure, survivors: survivors))
+        case (.found, _), (.recall, _): return .busy
+        }
+        return nil
+    }
+
+    /// Makes the standing durable, and stops the replica as it requires.
+    func record(_ standing: Standing) async throws {
+        // The thread that writes the identity in all other cases.
+        let cluster = try await node.snapshotThread.runIfActive { [node] in try node.identityFile.record(standing).cluster }
+        node.promotion.values.withLock { $0.standing = standing }
+        let reason = standing.stopReason(in: cluster) ?? .reopening
+        node.logger.notice("The node has taken a step of a promotion", metadata: ["state": "\(reason)"])
+        await halt(reason)
+    }
+
+    func halt(_ reason: StopReason) async {
+        _ = await onLoop { node in
+            node.handle(.halt(reason))
+            node.act()
+        }
+    }
+
+    private func freeze(with survivors: [Member]) async throws {
+        await halt(.frozen)
+        do {
+            // The founder is chosen by the ends of the logs, so a crash must not shorten this one.
+            let deadline = ContinuousClock.now + .milliseconds(settings.surveyMilliseconds)
+            while await onLoop({ $0.log.waitingCount }) != 0 {
+                guard .now < deadline else { throw RaftNodeError.promotion("its log is still being written") }
+                try await Task.sleep(for: .milliseconds(node.configuration.tickMilliseconds))
+            }
+            guard let own = await report() else { throw CancellationError() }
+            let end = try await stageRestores(own)
+            // A frozen node applies nothing after a restart, and must still know the members.
+            if !own.isDamaged { try await blocking { try $0.applier.store.flush() } }
+            try await record(.frozen(survivors: survivors, end: end))
+        } catch {
+            await halt(.reopening)
+            throw error
+        }
+    }
+
+    // MARK: The log's tail
+
+    private func blocking<Value: Sendable>(_ body: @escaping @Sendable (RaftNode) throws -> Value) async throws -> Value {
+        try await engine.readThreads.runIfActive { [node] in try body(node) }
+    }
+
+    /// Fetches the snapshot files that the unapplied entries restore.
+    ///
+    /// - Returns: the end of the log, or the entry before the first restore whose file no node can supply.
+    private func stageRestores(_ own: MemberReport) async throws -> LogEnd {
+        var last = max(own.applied, LogIndex(engine.appliedIndex ?? 0))
+        while last < own.end.index {
+            let entries = try await blocking { [last] in
+                try $0.writer.entries(from: last.next, through: own.end.index, byteCountMax: TailReplay.readByteCountMax)
+            }
+            for entry in entries {
+                if let file = entry.restoredFile, try await !stage(file, for: entry.index) {
+                    let term = await onLoop { [last] in $0.replica.local.core.term(at: last) ?? .zero }
+                    return LogEnd(term: term ?? .zero, index: last)
+                }
+                last = entry.index
+            }
+        }
+        return own.end
+    }
+
+    /// - Returns: false if the file cannot be read from any node. - Throws: if it cannot be written here.
+    private func stage(_ file: StoredBody, for index: LogIndex) async throws -> Bool {
+        let (path, fileSystem) = (TailReplay.stagedPath(for: index, node.configuration), engine.fileSystem)
+        let files = ReplacementFiles(source: engine.backupSource, threads: engine.readThreads, logger: node.logger)
+        do throws(BackupError) { try await files.copy(file, to: path) } catch {
+            try await blocking { _ in try fileSystem.removeAll(path) }
+            switch error {
+            case .body, .bodyStore: return false
+            default: throw error
+            }
+        }
+        try await blocking { node in
+            try fileSystem.open(path, .read).synchronize()
+            try fileSystem.synchronizeDirectory(node.configuration.statePaths.snapshots)
+        }
+        return true
+    }
+
+    private func rehearse(_ survivors: [NodeID], _ own: MemberReport) async throws -> PromotionLoss {
+        let isFrozen = own.standing.stopReason(in: own.cluster) == .frozen
+        let result: Result<PromotionLoss, any Error>
+        do {
+            let last = isFrozen ? own.end.index : try await stageRestores(own).index
+            var loss = try await findLoss(through: last, survivors)
+            if last < own.end.index { loss.skippedRestore = last.next }
+            result = .success(loss)
+        } catch { result = .failure(error) }
+        try await blocking { node in
+            let (paths, fileSystem) = (node.configuration.statePaths, node.configuration.fileSystem)
+            try fileSystem.removeAll(paths.rehearsal)
+            for name in try fileSystem.list(paths.snapshots) where !isFrozen && name.hasPrefix(TailReplay.stagedPrefix) {
+                try fileSystem.removeAll("\(paths.snapshots)/\(name)")
+            }
+        }
+        return try result.get()
+    }
+
+    private func findLoss(through last: LogIndex, _ survivors: [NodeID]) async throws -> PromotionLoss {
+        var loss = PromotionLoss()
+        loss.lastEntryMilliseconds = try await blocking { node -> UInt64? in
+            for back in 0..<min(Self.datedCountMax, last.rawValue) {
+                let index = LogIndex(last.rawValue - back)
+                guard let entry = try? node.writer.entries(from: index, through: index, byteCountMax: .max).first else { break }
+                if let time = entry.writtenMilliseconds { return time }
+            }
+            return nil
+        }
+        let copy = try await blocking { node -> RocksDBStore in
+            var replay = try TailReplay.onCopy(of: node.applier.store, node.configuration)
+            try replay.apply(through: last) {
+                try node.writer.entries(from: $0, through: last, byteCountMax: TailReplay.readByteCountMax)
+            }
+            return replay.store
+        }
+        let found = try await engine.keeper.findLoss(survivors: survivors, in: copy)
+        try await blocking { _ in copy.close() }
+        (loss.bodyCount, loss.objectCount) = (UInt64(found.bodyCount), UInt64(found.objects.count))
+        loss.objects = Array(found.objects.prefix(PromotionLoss.listedCountMax))
+        return loss
+    }
+}

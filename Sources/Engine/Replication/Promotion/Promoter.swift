@@ -1,0 +1,141 @@
+import BodyReplication
+import NIOCore
+import PeerTransport
+package import Raft
+package import ReplicaCore
+import Synchronization
+
+/// Drives a promotion from the node that the operator has called. `Promotion` decides, and each survivor performs its own steps
+/// (`Promoter+Steps`).
+struct Promoter: Sendable {
+    /// Rehearse, freeze, rehearse again, found; and room for a concurrent call that gets in between.
+    private static let roundCountMax = 6
+
+    let engine: ReplicatedEngine
+
+    var node: RaftNode { engine.node }
+    var settings: PromotionSettings { node.configuration.promotion }
+
+    func promote(_ survivors: [NodeID], acceptsLoss: Bool) async throws(PromotionRefusal) -> PromotionOutcome {
+        var rehearsed: (founder: NodeID, end: LogEnd, loss: PromotionLoss)?
+        for _ in 0..<Self.roundCountMax {
+            guard let own = await report() else { break }
+            try Promotion.check(survivors, own)
+            let others = await survey(own.members, .survey)
+            let promotion = try Promotion(survivors: survivors, own: own, others: others)
+            let (founder, reports) = (promotion.founder, [own] + others)
+            switch promotion.step {
+            case .done: return PromotionOutcome(.done, promotion)
+            case .wait: return PromotionOutcome(.underWay, promotion)
+            case .recall(let nodes):
+                for node in nodes where acceptsLoss { _ = try await ask(node, to: .recall, promotion, reports) }
+                return PromotionOutcome(acceptsLoss ? .underWay : .preview, promotion)
+            case .freeze, .found: break
+            }
+            // This also proves that the founder can apply its log, before anything is changed.
+            if rehearsed?.founder != founder.node || rehearsed?.end != founder.end {
+                guard case .loss(var loss) = try await ask(founder.node, to: .rehearse, promotion, reports) else { break }
+                loss.skippedRestore = loss.skippedRestore ?? rehearsed?.loss.skippedRestore
+                rehearsed = (founder.node, founder.end, loss)
+                guard acceptsLoss else { return PromotionOutcome(.preview, promotion, loss: loss) }
+                // It may have taken long enough for the old site to come back.
+                continue
+            }
+            guard case .freeze(let nodes) = promotion.step else {
+                _ = try await ask(founder.node, to: .found, promotion, reports)
+                return PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss)
+            }
+            for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }
+        }
+        throw .busy(node.identity.node)
+    }
+
+    private func ask(
+        _ id: NodeID, to step: PromotionCall.Step, _ promotion: Promotion, _ reports: [MemberReport]
+    ) async throws(PromotionRefusal) -> PromotionAnswer {
+        guard let member = promotion.pledge.first(where: { $0.node == id }),
+            let cluster = reports.first(where: { $0.node == id })?.cluster
+        else { throw .unreachable(id) }
+        let question = PromotionCall.step(step, of: cluster, survivors: promotion.pledge)
+        switch await call(member, question, timeoutMilliseconds: settings.stepMilliseconds) {
+        // Without an answer the step may have happened. The next survey tells.
+        case nil, .busy?: throw .busy(id)
+        case .failed(let reason)?: throw .failed(id, reason)
+        case let answer?: return answer
+        }
+    }
+
+    // MARK: Calls
+
+    /// Nil: the node is closed.
+    func report() async -> MemberReport? {
+        await onLoop { MemberReport($0.replica.local, standing: $0.promotion.standing, at: BootClock.now) }
+    }
+
+    func onLoop<Value: Sendable>(_ body: @escaping @Sendable (RaftNode) -> Value) async -> Value? {
+        try? await node.loop.submit { [node] in body(node) }.get()
+    }
+
+    /// The reports of the other nodes that answer, sorted by node.
+    func survey(_ members: [Member], _ question: PromotionCall) async -> [MemberReport] {
+        await withTaskGroup(of: PromotionAnswer?.self) { group in
+            for member in members where member.identity != node.identity {
+                group.addTask { await call(member, question, timeoutMilliseconds: settings.surveyMilliseconds) }
+            }
+            var reports: [MemberReport] = []
+            for await case .report(let report)? in group { reports.append(report) }
+            return reports.sorted { $0.node < $1.node }
+        }
+    }
+
+    private func call(_ member: Member, _ question: PromotionCall, timeoutMilliseconds: Int64) async -> PromotionAnswer? {
+        if member.identity == node.identity { return await answer(question) }
+        let contact = PeerContact(
+            node: member.node.rawValue, incarnation: member.identity.incarnation.rawValue,
+            address: String(decoding: member.address, as: UTF8.self))
+        let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
+        let bytes = await caller.call(contact, question.encoded(), timeoutMilliseconds: timeoutMilliseconds)
+        return bytes.flatMap { try? PromotionAnswer(decoding: $0) }
+    }
+}
+
+extension RaftNodeConfiguration {
+    func caller(_ own: NodeIdentity, in cluster: ClusterID?, on loop: any EventLoop) -> PeerCaller {
+        PeerCaller(
+            identity: PeerIdentity(cluster: cluster?.rawValue, node: own.node.rawValue, incarnation: own.incarnation.rawValue),
+            eventLoop: loop, settings: transport, tls: tls)
+    }
+}
+
+extension ReplicatedEngine {
+    /// Makes a new cluster of these members, one of which is this node. Unless `acceptsLoss`, it only reports.
+    ///
+    /// Each survivor stops with `StopReason.reopening` along the way, and must then be closed and opened again. Repeat the call until
+    /// it is done.
+    package func promote(survivors: [NodeID], acceptsLoss: Bool) async throws(PromotionRefusal) -> PromotionOutcome {
+        let result: Result<PromotionOutcome, PromotionRefusal> = await withCheckedContinuation { caller in
+            let isRunning = node.promotion.spawn { promoter in
+                do throws(PromotionRefusal) {
+                    caller.resume(returning: .success(try await promoter.promote(survivors, acceptsLoss: acceptsLoss)))
+                } catch { caller.resume(returning: .failure(error)) }
+            }
+            if !isRunning { caller.resume(returning: .failure(.failed(node.identity.node, "it is closed"))) }
+        }
+        return try result.get()
+    }
+
+    func startPromoter() async {
+        let promoter = Promoter(engine: self)
+        node.promotion.values.withLock { $0.promoter = promoter }
+        _ = await promoter.onLoop { node in
+            node.transport.answerCall = { [state = node.promotion, loop = node.loop] bytes in
+                guard let question = try? PromotionCall(decoding: bytes) else { return nil }
+                let promise = loop.makePromise(of: [UInt8].self)
+                if !state.spawn({ promise.succeed(await $0.answer(question).encoded()) }) { promise.fail(CancellationError()) }
+                return promise.futureResult
+            }
+        }
+        node.promotion.spawn { await $0.exchangeNotices() }
+        node.promotion.spawn { await $0.exchangeNoticesThroughStores() }
+    }
+}

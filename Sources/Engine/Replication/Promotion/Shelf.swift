@@ -1,0 +1,70 @@
+import FileAccess
+import RaftStorage
+import ReplicaCore
+
+/// Where a node keeps the metadata of a cluster that it has left: a folder of one name in `kv_path`, `log_dir` and `snapshot_dir`.
+/// Files are only renamed, each on its own disk. Every call blocks, and continues where a crash has interrupted it.
+struct Shelf {
+    let name: String
+    private let configuration: RaftNodeConfiguration
+
+    /// - Parameter number: tells apart the times that the node has left this cluster.
+    init(of cluster: ClusterID, number: UInt64, _ configuration: RaftNodeConfiguration) {
+        name = "superseded-\(cluster)-\(number)"
+        self.configuration = configuration
+    }
+
+    private var fileSystem: any FileSystem { configuration.fileSystem }
+
+    private var directories: [String] {
+        Set([configuration.statePaths.keyValue, configuration.logDirectory, configuration.statePaths.snapshots]).sorted()
+    }
+
+    var paths: [String] { directories.map { "\($0)/\(name)" } }
+
+    func putAway(keepsStore: Bool = false) throws(FileSystemError) {
+        for directory in directories {
+            let (whole, partial) = ("\(directory)/\(name)", "\(directory)/\(name).partial")
+            // Once the folder has its name, what lies beside it belongs to the next cluster.
+            if try fileSystem.exists(whole) { continue }
+            let names = try fileSystem.list(directory).filter { holds($0, in: directory, keepsStore: keepsStore) }
+            try fileSystem.makeDirectories(partial)
+            try move(names, from: directory, to: partial)
+            try fileSystem.rename(partial, to: whole)
+            try fileSystem.synchronizeDirectory(directory)
+        }
+    }
+
+    /// - Precondition: what took their place has been put away.
+    func takeBack() throws(FileSystemError) {
+        for directory in directories {
+            let whole = "\(directory)/\(name)"
+            guard try fileSystem.exists(whole) else { continue }
+            try move(try fileSystem.list(whole), from: whole, to: directory)
+            try fileSystem.removeDirectory(whole)
+        }
+    }
+
+    /// The directories may be nested or shared, so only known names move.
+    private func holds(_ file: String, in directory: String, keepsStore: Bool) -> Bool {
+        if directory == configuration.logDirectory,
+            LogFormat.segmentNumber(String(file.prefix { $0 != "." }) + LogFormat.nameSuffix) != nil
+        {
+            return true
+        }
+        if directory == configuration.statePaths.snapshots,
+            StoredSnapshot.isDirectoryName(file) || file.hasPrefix(TailReplay.stagedPrefix) || file == "incoming" && !keepsStore
+        {
+            return true
+        }
+        guard directory == configuration.statePaths.keyValue, !keepsStore else { return false }
+        return StateStorage.isStoreFile(file) || StorePointer(directoryName: file) != nil
+            || [StorePointer.fileName, "DAMAGED", "DIVERGED"].contains(file)
+    }
+
+    private func move(_ names: [String], from source: String, to target: String) throws(FileSystemError) {
+        for name in names { try fileSystem.rename("\(source)/\(name)", to: "\(target)/\(name)") }
+        try fileSystem.synchronizeDirectory(target)
+        try fileSystem.synchronizeDirectory(source)
+    }
+}

@@ -1,0 +1,50 @@
+import ArgumentParser
+import RustFSMetadata
+import Telemetry
+
+/// `rustfs-metadata rejoin`: brings a node of a superseded site into the promoted cluster.
+struct Rejoin: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Make a stopped node of a superseded cluster a learner of the promoted one.",
+        discussion: """
+            Lists the changes that the promotion lost, sets the old metadata aside, and joins with the same node id. Nothing is \
+            deleted. Start the server as before when it is done. See docs/operations/sites.md.
+
+            Exit codes: 0 rejoined, 1 refused or failed, 64 invalid command line, 78 invalid configuration.
+            """
+    )
+
+    @Option(help: ArgumentHelp("The node's configuration file (YAML).", valueName: "file"))
+    var config: String?
+
+    @Option(help: ArgumentHelp("The node's data_dir.", valueName: "dir"))
+    var dataDir: String
+
+    @Option(help: ArgumentHelp("The admin endpoint of a node of the promoted cluster.", valueName: "url"))
+    var join: String
+
+    @Option(help: ArgumentHelp("A file with a member token of the promoted cluster.", valueName: "file"))
+    var tokenFile: String
+
+    @Option(help: ArgumentHelp("CA certificates (PEM) for verifying that endpoint.", valueName: "file"))
+    var caFile: String?
+
+    mutating func run() async throws {
+        let engine = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
+        let invitation = ClusterConfiguration.Invitation(url: join, tokenFile: tokenFile, authorityFile: caFile)
+        let done: Rejoining
+        do { done = try await Rejoining.run(engine, invitation) } catch {
+            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            throw ExitCode.cannotRun
+        }
+        if let path = done.listPath {
+            print("Lost changes: \(done.lostCount), listed in \(path)")
+            for line in done.firstLost { print("  \(line)") }
+            if done.lostCount > done.firstLost.count { print("  and \(done.lostCount - done.firstLost.count) more") }
+            for doubt in done.doubts { print(doubt) }
+            print("The old metadata is in:")
+            for folder in done.setAside { print("  \(folder)") }
+        }
+        print("Node \(done.node) has joined cluster \(done.cluster). Start the server as before.")
+    }
+}

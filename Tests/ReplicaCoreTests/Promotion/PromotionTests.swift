@@ -1,0 +1,205 @@
+import KeyValueStore
+import MetadataState
+import Raft
+import ReplicaCore
+import ReplicaTestKit
+import Testing
+
+private func ids(_ numbers: UInt64...) -> [NodeID] { numbers.map { NodeID($0) } }
+private func member(_ number: UInt64) -> Member { Member(NodeIdentity(NodeID(number), Incarnation(number + 100))) }
+private func members(_ numbers: UInt64...) -> [Member] { numbers.map(member) }
+private func end(_ term: UInt64, _ index: UInt64) -> LogEnd { LogEnd(term: Term(term), index: LogIndex(index)) }
+
+private func succession(_ survivors: [Member], to successor: UInt64 = 88) -> Succession {
+    Succession(
+        predecessor: ClusterID(77), successor: ClusterID(successor), fork: end(2, 10), committed: LogIndex(8),
+        founder: survivors[0].node, survivors: survivors)
+}
+
+/// Of a cluster with the voters 1 to 3, the standbys 4 to 6 and the reader 7.
+private func report(_ number: UInt64, _ change: (inout MemberReport) -> Void = { _ in }) -> MemberReport {
+    var report = MemberReport(member(number).identity, cluster: ClusterID(77))
+    (report.end, report.applied) = (end(2, 10), LogIndex(8))
+    report.configuration = Configuration(voters: ids(1, 2, 3), learners: ids(4, 5, 6, 7))
+    (report.members, report.readers) = (members(1, 2, 3, 4, 5, 6, 7), ids(7))
+    change(&report)
+    return report
+}
+
+private func frozen(_ number: UInt64, with survivors: [Member]) -> MemberReport {
+    report(number) { $0.standing = .frozen(survivors: survivors, end: $0.end) }
+}
+
+private func promoted(_ number: UInt64, by made: Succession) -> MemberReport {
+    report(number) { report in
+        (report.cluster, report.successions) = (made.successor, [made])
+        report.configuration = Configuration(voters: made.survivors.map(\.node))
+    }
+}
+
+private func judge(_ survivors: [NodeID], _ reports: MemberReport...) throws -> Promotion {
+    try Promotion(survivors: survivors, own: reports[0], others: Array(reports.dropFirst()))
+}
+
+@Suite("Promoting survivors")
+struct PromotionTests {
+    @Test("The newest log founds, by term before index, and a sound store before a damaged one")
+    func founder() throws {
+        let (long, late) = (report(4) { $0.end = end(2, 99) }, report(5) { $0.end = end(3, 11) })
+        #expect(try judge(ids(5, 4), long, late).founder == late)
+        #expect(try judge(ids(4, 5), report(4) { $0.isDamaged = true }, report(5)).founder.node == NodeID(5))
+    }
+
+    @Test("Wrong promotions are refused")
+    func refusals() {
+        let damaged = report(5) { ($0.end, $0.isDamaged) = (end(2, 11), true) }
+        let cases: [([NodeID], [MemberReport], PromotionRefusal)] = [
+            ([], [report(4)], .invalidSurvivors),
+            (ids(4, 4), [report(4)], .invalidSurvivors),
+            (ids(5), [report(4), report(5)], .notSurvivor(NodeID(4))),
+            (ids(4, 9), [report(4)], .notMember(NodeID(9))),
+            (ids(4, 7), [report(4), report(7)], .reader(NodeID(7))),
+            (ids(4, 5), [report(4)], .unreachable(NodeID(5))),
+            (ids(4), [report(4), report(7) { $0.leader = NodeID(1) }], .leaderAnswers(NodeID(1), to: NodeID(7))),
+            (ids(4), [report(4), report(1), report(2)], .quorumAnswers(ids(1, 2))),
+            (ids(4, 5), [report(4), damaged], .damagedFounder(NodeID(5))),
+            (ids(4), [report(4) { $0.version = .coordination }], .olderVersion),
+            (ids(4), [report(4) { $0.standing = .superseded(by: ClusterID(88)) }], .superseded(by: ClusterID(88))),
+            (ids(4), [report(4), frozen(5, with: members(5, 6))], .otherSurvivors(ids(5, 6))),
+            (ids(4), [frozen(4, with: members(4, 5)), report(5)], .otherSurvivors(ids(4, 5))),
+            (ids(4, 5), [frozen(4, with: members(4)), report(5)], .otherSurvivors(ids(4))),
+            (ids(4), [report(4), promoted(1, by: succession(members(1)))], .otherSurvivors(ids(1))),
+        ]
+        for (survivors, reports, refusal) in cases {
+            #expect(throws: refusal) {
+                try Promotion(survivors: survivors, own: reports[0], others: Array(reports.dropFirst()))
+            }
+        }
+    }
+
+    @Test("The same command continues from every step")
+    func steps() throws {
+        let (both, made) = (members(4, 5), succession(members(4, 5)))
+        #expect(try judge(ids(4, 5), report(5), report(4)).step == .freeze(ids(4, 5)))
+        #expect(try judge(ids(4, 5), report(5), frozen(4, with: both)).step == .freeze(ids(5)))
+        #expect(try judge(ids(4, 5), frozen(5, with: both), frozen(4, with: both)).step == .found)
+        #expect(try judge(ids(4, 5), frozen(5, with: both), report(4) { $0.standing = .founding(made) }).step == .wait(made))
+        var serving = promoted(4, by: made)
+        serving.leader = NodeID(4)
+        #expect(try judge(ids(4, 5), frozen(5, with: both), serving).step == .wait(made))
+        #expect(try judge(ids(4, 5), serving).step == .done(made))
+        // The voters have moved back to the first site, which is lost again.
+        (serving.leader, serving.configuration) = (nil, report(4).configuration)
+        #expect(try judge(ids(4, 5), serving, promoted(5, by: made)).step == .freeze(ids(4, 5)))
+    }
+
+    @Test("The others go on without a survivor that has died")
+    func death() throws {
+        #expect(try judge(ids(5), frozen(5, with: members(4, 5))).step == .freeze(ids(5)))
+        let made = succession(members(4, 5, 6))
+        let empty = report(5) { report in
+            (report.cluster, report.applied) = (made.successor, .zero)
+            report.standing = .following(Standing.Departure(made, end: end(2, 10), start: 1))
+        }
+        #expect(try judge(ids(5, 6), empty, frozen(6, with: made.survivors)).step == .recall(ids(5)))
+        #expect(try judge(ids(5, 6), frozen(6, with: made.survivors), empty).step == .recall(ids(5)))
+        var holder = promoted(6, by: made)
+        holder.configuration = Configuration(voters: ids(4), learners: ids(5, 6))
+        #expect(try judge(ids(5, 6), empty, holder).founder == holder)
+    }
+
+    @Test("Acknowledged writes are promised only if every quorum has a survivor")
+    func promise() throws {
+        let halves = [3, 4].map { number in report(number) { $0.configuration = Configuration(voters: ids(1, 2, 3, 4)) } }
+        #expect(try judge(ids(3, 4), halves[0], halves[1]).keepsAcknowledgedWrites)
+        #expect(try !judge(ids(3), halves[0]).keepsAcknowledgedWrites)
+    }
+
+    @Test("A notice stops only the cluster that it names, and never another promotion")
+    func notices() {
+        let notice = succession(members(4, 5))
+        func reaction(_ node: MemberReport) -> Standing? {
+            node.standing.reaction(to: notice, as: node.identity, in: node.cluster, start: 3)
+        }
+        let rival = promoted(1, by: succession(members(1), to: 99))
+        #expect(reaction(report(1)) == .superseded(by: ClusterID(88)))
+        #expect(reaction(frozen(6, with: members(4, 5, 6))) == .superseded(by: ClusterID(88)))
+        #expect(reaction(frozen(5, with: members(4, 5))) == .following(Standing.Departure(notice, end: end(2, 10), start: 3)))
+        #expect(reaction(frozen(1, with: members(1))) == nil)
+        #expect(reaction(report(1) { $0.standing = .founding(rival.successions[0]) }) == nil)
+        #expect(reaction(rival) == nil)
+        #expect(rival.isRival(of: promoted(4, by: notice)) && !rival.isRival(of: report(2)))
+    }
+
+    @Test("A frozen node returns to a leader only if it knows that nothing was founded")
+    func thaw() {
+        let (own, leader) = (frozen(5, with: members(4, 5)), report(1) { $0.leader = NodeID(1) })
+        let founding = report(4) { $0.standing = .founding(succession(members(4, 5))) }
+        #expect(own.mayThaw(among: [leader, report(4)]))
+        for others in [[leader], [report(4)], [leader, founding]] { #expect(!own.mayThaw(among: others)) }
+    }
+
+    @Test("Entries that the old cluster may have replaced count as lost")
+    func sharedIndex() {
+        var log = StoredLog()
+        (log.baseIndex, log.baseTerm, log.lastIndex) = (LogIndex(15), Term(2), LogIndex(15))
+        #expect(succession(members(4)).lastSharedIndex(with: log) == LogIndex(10))
+        log.baseTerm = Term(3)
+        #expect(succession(members(4)).lastSharedIndex(with: log) == LogIndex(8))
+    }
+
+    @Test("The new cluster keeps the objects and the version, and has only the survivors")
+    func refounding() throws {
+        var bench = try ApplyBench()
+        try bench.apply(.raiseVersion(.sites))
+        try bench.operation(3, sequenceNumber: 50, mark: 1, TestOperations.put("key", 1))
+        var made = succession(members(2, 3))
+        made.fork.index = bench.index
+        let transaction = bench.store.makeTransaction()
+        try bench.machine.refound(made, at: 1000, lacking: [], in: transaction)
+        try bench.store.commit(transaction, durability: .synced)
+        try bench.reload()
+        let state = bench.machine.state
+        #expect(state.cluster == ClusterID(88) && state.version == .sites && state.sessions.isEmpty)
+        #expect(state.configuration == Configuration(voters: ids(2), learners: ids(3)))
+        #expect(state.applied.rawValue > UInt64(UInt32.max))
+        #expect(state.topology.pendingVoters == ids(3))
+        #expect(state.topology.predecessors.map(\.members) == [members(1, 2, 3)])
+        #expect(try bench.versionCount() == 1)
+        #expect(try MetadataReader(bench.store.makeSnapshot(), tier: .all).changeHistory() != nil)
+    }
+
+    @Test("The plan asks for the survivors, and ids skip those that may have been assigned")
+    func topology() {
+        var state = ReplicatedState()
+        state.topology.plan = Plan(voters: ["east": 3], leaderSites: ["east"])
+        state.topology.assigned = [4...6]
+        for node in ids(4, 5) { state.topology.profiles[node] = MemberProfile(site: "west", zone: "") }
+        let next = state.successorTopology(after: succession(members(4, 5)))
+        #expect(next.plan == Plan(voters: ["west": 2]))
+        #expect(next.assigned == [4...6, 10_006...10_006])
+    }
+
+    @Test("Calls and answers survive encoding, and none can be cut short")
+    func bytes() throws {
+        let made = succession(members(4, 5))
+        let steps = PromotionCall.Step.allCases.map { PromotionCall.step($0, of: ClusterID(77), survivors: made.survivors) }
+        for call in steps + [.survey, .announce([made])] { #expect(try PromotionCall(decoding: call.encoded()) == call) }
+        let standings: [Standing] = [
+            .frozen(survivors: made.survivors, end: made.fork), .founding(made), .following(.init(made, end: nil, start: 2)),
+            .returning(.init(made, end: made.fork, start: 2), survivors: members(5)), .superseded(by: ClusterID(88)),
+        ]
+        var loss = PromotionLoss()
+        (loss.lastEntryMilliseconds, loss.skippedRestore) = (5, LogIndex(9))
+        loss.objects = [
+            LostObject(bucket: "docs", key: try ObjectKey([97]), kind: .version(.null), size: 3, modifiedMilliseconds: 4)
+        ]
+        var answers: [PromotionAnswer] = [.busy, .failed("why"), .loss(loss), .report(promoted(4, by: made))]
+        for standing in standings { answers.append(.report(report(4) { $0.standing = standing })) }
+        for answer in answers {
+            let bytes = answer.encoded()
+            #expect(try PromotionAnswer(decoding: bytes) == answer)
+            #expect(bytes.indices.allSatisfy { (try? PromotionAnswer(decoding: Array(bytes[..<$0]))) == nil })
+        }
+    }
+}
