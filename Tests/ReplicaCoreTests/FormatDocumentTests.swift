@@ -45,7 +45,11 @@ struct FormatDocumentTests {
                 ("openSession", Int(Command.openSessionCode)), ("operation", Int(Command.operationCode)),
                 ("expireSession", Int(Command.expireSessionCode)), ("raiseVersion", Int(Command.raiseVersionCode)),
                 ("restore", Int(Command.restoreCode)), ("settleRestores", Int(Command.settleRestoresCode)),
+                ("topology", Int(Command.topologyCode)),
             ]),
+        Table(
+            document: "topology.md", header: ["change", "code"],
+            rows: TopologyChangeCode.allCases.map { ("\($0)", Int($0.rawValue)) }),
         Table(
             document: "command.md", header: ["step of a restore", "code"],
             rows: [

@@ -164,7 +164,7 @@ package struct BytesReader {
 /// More members than any cluster has; a bound for what a damaged count can ask for.
 package enum MembershipLimits {
     package static let listCountMax = 256
-    /// Ids that were ever members.
+    /// Records of members. Those of removed nodes stay, unless a leader assigned the id (`Topology.assigned`).
     package static let memberCountMax = 4096
 }
 

@@ -92,4 +92,6 @@ package enum ReplicaNote: Sendable, Hashable {
     case bootstrap(BootstrapState)
     /// This node has carried out, or refused, what no operator asked of it: for the audit.
     case command(OperatorCommand, by: CommandAuthor, CommandOutcome)
+    /// This node has proposed it, as the leader.
+    case decision(Decision)
 }

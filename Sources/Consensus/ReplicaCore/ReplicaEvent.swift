@@ -76,7 +76,7 @@ package enum ReplicaEvent: Sendable {
     /// Answers `sendChunk` where it could not be read.
     case chunkUnreadable(SnapshotID, to: NodeID)
     /// Answers `install`: state and log begin at the snapshot, durably. Without a token it answers `rebuild`, and the log is as it was.
-    case installed(token: UInt64?, InstalledState)
+    indirect case installed(token: UInt64?, InstalledState)
     case installFailed(detail: String)
 
     /// Answers `found`: the genesis is the state and the base of the log, durably.
@@ -84,6 +84,8 @@ package enum ReplicaEvent: Sendable {
 
     /// Ends everything that waits.
     case stop
+    /// The same for a promotion. It also changes the reason of a replica that is frozen.
+    case halt(StopReason)
 }
 
 /// A write of a client of this node.

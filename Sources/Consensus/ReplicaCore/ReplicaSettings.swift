@@ -22,6 +22,11 @@ package struct ReplicaSettings: Sendable {
 
     package var snapshots = SnapshotSettings()
     package var membership = MembershipSettings()
+    package var autopilot = AutopilotSettings()
+    /// This node's site and zone. Nil: none is configured, and the recorded ones stay.
+    package var profile: MemberProfile?
+    /// A node whose state is older than this is not ready.
+    package var lagMillisecondsMax: UInt64 = 2000
 
     /// A write to the log that takes longer makes a leader give up, and keeps a follower from campaigning.
     package var storageStallMilliseconds: UInt64 = 2000
@@ -73,6 +78,16 @@ package struct SnapshotSettings: Sendable {
     package var unpackingBytesPerSecondMin: UInt64 = 8 << 20
     /// A chunk that was asked for and has not come is asked for again.
     package var chunkRetryMilliseconds: UInt64 = 1000
+
+    package init() {}
+}
+
+/// The autopilot's times that are not part of the plan.
+package struct AutopilotSettings: Sendable {
+    /// Between two looks at the members.
+    package var lookMilliseconds: UInt64 = 250
+    /// How long a slow leader is kept from leading, the first time.
+    package var slowMarkMilliseconds: UInt64 = 600_000
 
     package init() {}
 }

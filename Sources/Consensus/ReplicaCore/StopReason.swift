@@ -10,6 +10,11 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     case installFailed(String)
     /// The node's history is not the cluster's. It may hold acknowledged writes that the others have lost, so nothing is repaired by itself.
     case diverged(String)
+    /// The node has promised a promotion not to follow its cluster any further.
+    case frozen
+    case reopening
+    /// That cluster was promoted in the place of this node's.
+    case superseded(ClusterID)
 
     package var description: String {
         switch self {
@@ -19,6 +24,11 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .applyFailed(let detail): "it cannot apply the log: \(detail)"
         case .installFailed(let detail): "it cannot install a snapshot: \(detail)"
         case .diverged(let detail): "it has diverged from the cluster: \(detail)"
+        case .frozen: "it is frozen for a promotion: repeat `rustfs-admin site promote` to finish it"
+        case .reopening: "it is restarting to continue a promotion"
+        case .superseded(let id):
+            "its cluster was superseded by cluster \(id): "
+                + "stop this node and run `rustfs-metadata rejoin` (docs/operations/sites.md)"
         }
     }
 }

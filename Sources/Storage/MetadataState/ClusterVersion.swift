@@ -38,8 +38,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let coordination = ClusterVersion(11)
     /// Large bodies can be in outside stores, and lifecycle rules have transitions.
     package static let outsideStores = ClusterVersion(12)
+    /// Members have sites and roles, nodes join by token, and there is an autopilot.
+    package static let sites = ClusterVersion(13)
     /// What this build knows.
-    package static let newest = ClusterVersion(12)
+    package static let newest = ClusterVersion(13)
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 

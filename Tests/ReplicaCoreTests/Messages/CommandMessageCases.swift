@@ -10,7 +10,8 @@ enum CommandMessageCases {
     static let commands: [OperatorCommand] = [
         .add(NodeID(4), address: address), .remove(NodeID(3), isForced: true), .remove(NodeID(3), isForced: false),
         .replace(NodeID(3), with: NodeID(4), address: address), .transferLeadership(to: NodeID(2)),
-        .changeAddress(NodeID(3), address: []), .verify,
+        .changeAddress(NodeID(3), address: []), .verify, .changeTopology(.pause(milliseconds: 5)),
+        .setVoters([NodeID(1), NodeID(4)]), .switchSite("west"), .join(JoinRequest(disk: 5, site: "west")), .leave(NodeID(4)),
     ]
 
     static let refusals: [CommandRefusal] = [
@@ -19,6 +20,7 @@ enum CommandMessageCases {
         .unsupportedVersion(NodeID(4), ClusterVersion(3)), .didNotCatchUp(NodeID(4), behind: 1000), .bodiesLacking(nil),
         .bodiesLacking(3), .change(.losesQuorum(active: 1, needed: 2)), .transfer(.notVoter(NodeID(9))),
         .transfer(.inactive(NodeID(3))), .notTakenOver, .tooManyMembers, .invalidAddress, .other(""), .other("a reason"),
+        .topology(TopologyRefusal(.denied, "a reason")),
     ]
 
     static let comparison = DigestComparison(
@@ -28,8 +30,13 @@ enum CommandMessageCases {
             DigestComparison.Row(node: NodeID(2), digest: nil),
         ])
 
+    static let grant = JoinGrant(
+        node: NodeID(4), cluster: ClusterID(5), profile: MemberProfile(site: "west", zone: "b", role: .reader),
+        members: [Member(NodeIdentity(NodeID(4), Incarnation(6)), address: address)])
+
     static let outcomes: [CommandOutcome] =
-        [.done, .unknown(.leadershipLost), .unknown(.timedOut), .verified(comparison)] + refusals.map { .refused($0) }
+        [.done, .unknown(.leadershipLost), .unknown(.timedOut), .verified(comparison), .joined(grant)]
+        + refusals.map { .refused($0) }
 
     static let messages: [PeerMessage] =
         commands.map { .command(CommandRequest(term: Term(3), start: 4, number: 5, command: $0)) }

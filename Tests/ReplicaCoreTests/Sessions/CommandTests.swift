@@ -18,7 +18,7 @@ struct CommandTests {
             SessionOperation(
                 session: session, sequenceNumber: SequenceNumber(12), mark: SequenceNumber(10), kind: .restore,
                 operation: [4, 5])),
-        .settleRestores(LogIndex(80)),
+        .settleRestores(LogIndex(80)), .topology(TopologyUpdate(TopologyTests.changes, at: 5)),
     ]
 
     @Test("What is encoded decodes to the same", arguments: commands)

@@ -12,7 +12,7 @@ package struct ApplyReport: Sendable, Equatable {
     package var operations: [AppliedOperation] = []
     /// Sessions that began and ended, in order.
     package var sessions: [SessionChange] = []
-    /// All that ever were members, if that changed.
+    /// The records of members, if they changed.
     package var members: [Member]?
     /// The rules from now on, if they changed.
     package var version: ClusterVersion?
@@ -22,6 +22,13 @@ package struct ApplyReport: Sendable, Equatable {
     package var digest: StateDigest?
     /// What the state says of replacements of itself, if that changed.
     package var restore: RestoreState?
+    /// The topology, if it changed.
+    package var topology: Topology? {
+        get { boxedTopology.first }
+        set { boxedTopology = newValue.map { [$0] } ?? [] }
+    }
+    /// A topology is large, and would make every event as large.
+    private var boxedTopology: [Topology] = []
     /// The entry, which is alone, has replaced the metadata.
     package var hasReplacedState = false
     /// What must happen outside the store, now that the batch is committed. The driver's; a replica takes no notice.
@@ -92,7 +99,7 @@ package struct ReplicatedState: Sendable, Equatable {
     package var applied = LogIndex.zero
     package var term = Term.zero
     package var configuration = Configuration()
-    /// All that ever were members, sorted by node.
+    /// The current ones, and the former ones whose ids an operator chose; sorted by node.
     package var members: [Member] = []
     package var version = ClusterVersion.first
     /// Nil: it belongs to no cluster.
@@ -100,6 +107,7 @@ package struct ReplicatedState: Sendable, Equatable {
     /// The open ones, sorted by node.
     package var sessions: [SessionID] = []
     package var restore = RestoreState()
+    package var topology = Topology()
 
     package init() {}
 

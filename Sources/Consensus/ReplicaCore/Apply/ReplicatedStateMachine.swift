@@ -22,6 +22,8 @@ package struct ReplicatedStateMachine {
     /// What the state says of replacements of itself.
     package internal(set) var restore = RestoreState()
     private var restoreContribution: StateDigest?
+    package private(set) var topology = Topology()
+    private var topologyContribution: StateDigest?
 
     /// - Throws: where the store cannot be read or its records contradict one another.
     package init(
@@ -41,6 +43,10 @@ package struct ReplicatedStateMachine {
         if let value = try StoredReplication.read(reader, ReplicationKeys.restore) {
             restore = try StoredReplication.decoded("restore", value, RestoreState.decode)
             restoreContribution = RecordHash.contribution(KeySchema.system, ReplicationKeys.restore, value)
+        }
+        if let value = try StoredReplication.read(reader, ReplicationKeys.topology) {
+            topology = try StoredReplication.decoded("topology", value, Topology.decode)
+            topologyContribution = RecordHash.contribution(KeySchema.system, ReplicationKeys.topology, value)
         }
         var position: PositionRecord?
         if let value = try StoredReplication.read(reader, ReplicationKeys.position) {
@@ -72,6 +78,7 @@ package struct ReplicatedStateMachine {
         }
         state.genesis = genesis
         state.restore = restore
+        state.topology = topology
         return state
     }
 
@@ -106,8 +113,13 @@ package struct ReplicatedStateMachine {
 
     /// Makes the state that a cluster's log begins behind. The commit must follow, synced.
     ///
+    /// A promotion passes on the version and the topology of the cluster that it supersedes.
+    ///
     /// - Precondition: the state belongs to no cluster; the genesis lies at the applied index, or is 1 on an empty state.
-    package mutating func found(_ genesis: Genesis, in transaction: some KeyValueTransaction) {
+    package mutating func found(
+        _ genesis: Genesis, version: ClusterVersion = .first, topology: Topology? = nil,
+        in transaction: some KeyValueTransaction
+    ) {
         precondition(cluster == nil, "the state belongs to a cluster already")
         if genesis.index != appliedIndex {
             precondition(appliedIndex == .zero && genesis.index == LogIndex(1), "a genesis that is not where the state is")
@@ -116,10 +128,17 @@ package struct ReplicatedStateMachine {
         term = Genesis.term
         self.genesis = genesis
         metadata.endChangeHistory(in: transaction)
+        if version >= .changeFeed { metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction) }
+        metadata.coordinates = version >= .coordination
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
         write(
-            ClusterRecord(version: .first, configuration: genesis.configuration, members: genesis.members), in: transaction)
+            ClusterRecord(version: version, configuration: genesis.configuration, members: genesis.members), in: transaction)
+        if let topology {
+            self.topology = topology
+            self.topology.keep(membersOf: genesis.configuration)
+            writeTopology(in: transaction)
+        }
         finishBatch(in: transaction)
     }
 
@@ -173,6 +192,7 @@ package struct ReplicatedStateMachine {
         try self.metadata.continueCoordination(of: old, in: transaction)
         clusterContribution = nil
         restoreContribution = nil
+        topologyContribution = nil
         sessions.forgetStored()
     }
 
@@ -188,6 +208,7 @@ package struct ReplicatedStateMachine {
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
         write(cluster, in: transaction)
+        if topology != Topology() { writeTopology(in: transaction) }
         writeRestore(in: transaction, &report)
         guard case .operation(let operation)? = try? Command(decoding: entry.payload),
             let place = openPlace(of: operation.session)
@@ -227,6 +248,7 @@ package struct ReplicatedStateMachine {
             case .expireSession(let session): expire(session, in: transaction, &report)
             case .raiseVersion(let version): try raise(version, entry, in: transaction, &report)
             case .settleRestores(let index): settleRestores(upTo: index, in: transaction, &report)
+            case .topology(let update): changeTopology(update, in: transaction, &report)
             case .operation(let operation):
                 let result = try apply(operation, entry, in: transaction, &report)
                 report.operations.append(
@@ -418,12 +440,46 @@ package struct ReplicatedStateMachine {
             change = try ConfigurationChange(decoding: Array(entry.payload.slice))
             record.configuration = try ConfigurationChanger(restoring: record.configuration).changed(by: change)
         } catch { return }
-        if record.members.take(MemberContext(decoding: change.context).members) { report.members = record.members }
-        for place in sessions.sessions.indices {
-            let node = sessions[place].record.session.node
-            if !record.configuration.members.hasSorted(node) { end(place, in: transaction, &report) }
+        let context = MemberContext(decoding: change.context)
+        let current = record.configuration.members
+        if record.members.take(context.members) { report.members = record.members }
+        for place in sessions.sessions.indices where !current.hasSorted(sessions[place].record.session.node) {
+            end(place, in: transaction, &report)
+        }
+        // An assigned id is never given out again, so nothing has to remember its disk or its last session.
+        for node in record.members.map(\.node) where topology.wasAssigned(node) && !current.hasSorted(node) {
+            record.members.removeAll { $0.node == node }
+            report.members = record.members
+            dropSession(of: node, in: transaction)
         }
         write(record, in: transaction)
+        changeTopology(context.update, in: transaction, &report)
+    }
+
+    private mutating func dropSession(of node: NodeID, in transaction: some KeyValueTransaction) {
+        guard let place = sessions.place(of: node) else { return }
+        if let contribution = sessions[place].contribution {
+            metadata.deleteReplicationRecord(ReplicationKeys.session(node), removing: contribution, in: transaction)
+        }
+        sessions.remove(at: place)
+    }
+
+    /// A cluster that uses none of it has no such record, and so the same digest as under an older build.
+    private mutating func changeTopology(
+        _ update: TopologyUpdate?, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
+    ) {
+        var next = topology
+        if let update { next.apply(update) }
+        next.keep(membersOf: configuration)
+        guard next != topology else { return }
+        topology = next
+        report.topology = next
+        writeTopology(in: transaction)
+    }
+
+    private mutating func writeTopology(in transaction: some KeyValueTransaction) {
+        topologyContribution = metadata.putReplicationRecord(
+            topology.encode(), for: ReplicationKeys.topology, replacing: topologyContribution, in: transaction)
     }
 
     private mutating func raise(

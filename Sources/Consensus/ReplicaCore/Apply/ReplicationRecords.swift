@@ -51,7 +51,7 @@ struct ClusterRecord: Hashable {
 
     var version: ClusterVersion
     var configuration: Configuration
-    /// All that ever were members.
+    /// The current ones, and the former ones whose ids an operator chose.
     var members: [Member]
 
     func encode() -> [UInt8] {

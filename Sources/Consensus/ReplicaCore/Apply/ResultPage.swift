@@ -99,6 +99,6 @@ package enum ReplicationRecordVersions {
         ("position", PositionRecord.layoutVersion), ("genesis", GenesisRecord.layoutVersion),
         ("cluster", ClusterRecord.layoutVersion), ("restore", RestoreState.layoutVersion),
         ("session", SessionRecord.layoutVersion),
-        ("result", ResultPage.layoutVersion),
+        ("result", ResultPage.layoutVersion), ("topology", Topology.layoutVersion),
     ]
 }

@@ -86,6 +86,8 @@ struct SessionTable {
         }
     }
 
+    mutating func remove(at place: Int) { sessions.remove(at: place) }
+
     mutating func add(_ session: Session) {
         let node = session.record.session.node
         sessions.insert(session, at: sessions.firstIndex { $0.record.session.node > node } ?? sessions.count)

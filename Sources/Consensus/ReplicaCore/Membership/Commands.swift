@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 
 /// Whom to tell what has become of a command.
@@ -8,6 +9,8 @@ enum CommandCaller: Hashable, Sendable {
     case asked(RequestToken)
     /// Another node, which was asked.
     case peer(NodeID, CommandRequest)
+
+    var isOperator: Bool { if case .driver = self { false } else { true } }
 }
 
 /// Commands of operators, which any node takes: those that only the leader can carry out are forwarded to it.
@@ -25,6 +28,7 @@ struct Commands: Sendable {
     private struct Asked: Sendable {
         let token: RequestToken
         let command: OperatorCommand
+        let since: ClockReading
         let deadline: ClockReading
         var state = State.waiting
     }
@@ -96,14 +100,23 @@ struct Commands: Sendable {
             local.effects.append(.completeCommand(token, .refused(.busy)))
             return
         }
-        asked.append(Asked(token: token, command: command, deadline: deadline))
+        if let defect = command.defect {
+            local.effects.append(.completeCommand(token, .refused(.because(.invalid, defect))))
+            return
+        }
+        asked.append(Asked(token: token, command: command, since: local.now, deadline: deadline))
         give(token, &local)
     }
 
     /// Gives it to the leader, if there is one. Any node can take a snapshot.
     private mutating func give(_ token: RequestToken, _ local: inout LocalNode) {
         guard let entry = self[token], case .waiting = entry.state else { return }
-        if local.isLeader || entry.command == .takeSnapshot {
+        if entry.command.needsSites, local.version < .sites {
+            // A new cluster raises its version within moments.
+            let isLate = local.now.milliseconds(since: entry.since) >= local.settings.unreachableMilliseconds
+            let isHeldBack = (local.commonVersion ?? .sites) < .sites
+            if isHeldBack || isLate && local.core.leader != nil { complete(token, .refused(.notUpgraded), &local) }
+        } else if local.isLeader || entry.command == .takeSnapshot {
             self[token]?.state = .here
             due.append((entry.command, .asked(token)))
         } else if let leader = local.core.leader {
@@ -157,12 +170,13 @@ struct Commands: Sendable {
             return
         }
         switch entry.command {
-        case .verify:
-            // It has changed nothing.
+        case .verify, .join, .leave:
+            // A repetition does no harm.
             self[entry.token]?.state = .waiting
             give(entry.token, &local)
         case .transferLeadership where local.core.leader != nil: complete(entry.token, .refused(.notTakenOver), &local)
-        case .transferLeadership, .add, .remove, .replace, .changeAddress, .takeSnapshot:
+        case .transferLeadership, .add, .remove, .replace, .changeAddress, .takeSnapshot, .changeTopology, .setVoters,
+            .switchSite:
             complete(entry.token, .unknown(.leadershipLost), &local)
         }
     }
@@ -177,7 +191,12 @@ struct Commands: Sendable {
             return !configuration.isJoint && configuration.voters.hasSorted(new) && !configuration.members.hasSorted(old)
         case .changeAddress(let node, let address): return local.members.member(node)?.address == address
         case .transferLeadership(let target): return local.core.leader == target
-        case .verify, .takeSnapshot: return false
+        case .setVoters(let voters): return !configuration.isJoint && configuration.voters == voters.sorted()
+        case .switchSite(let site):
+            guard !configuration.isJoint, local.topology.plan.map({ $0.sites == [site] }) ?? true else { return false }
+            return configuration.voters.allSatisfy { local.topology.profile(of: $0).site == site }
+        case .leave(let node): return local.wasRemoved(node)
+        case .verify, .takeSnapshot, .changeTopology, .join: return false
         }
     }
 
@@ -246,6 +265,8 @@ struct Commands: Sendable {
         if case .refused(.notLeader) = outcome {
             // Nothing has changed: the next leader may be asked. Not at once, or two nodes could send it to and fro.
             self[token]?.state = .waiting
+        } else if self[token]?.command == .leave(local.id), outcome == .refused(.notMember(local.id)) {
+            complete(token, .done, &local)
         } else {
             complete(token, outcome, &local)
         }
@@ -299,6 +320,7 @@ struct Commands: Sendable {
                 switch (entry.state, entry.command) {
                 // The leader that removed this node does not speak to it any more.
                 case (.sent, .remove(local.id, _)) where reason == .removed: .done
+                case (_, .leave(local.id)) where reason == .removed: .done
                 case (.sent, _), (.here, _): .unknown(.stopped(reason))
                 case (.waiting, _): .refused(.stopped(reason))
                 }

@@ -1,15 +1,40 @@
+import MetadataState
 import Raft
 
 /// What a leader proposes by itself, now and then, as the members come along.
 struct Housekeeping: Sendable {
     private var raisedVersionAt: ClockReading?
     private var settledRestoresAt: ClockReading?
+    private var reviewedMembersAt = ClockReading.zero
 
     mutating func tick(areMembersChanging: Bool, _ local: inout LocalNode) {
         guard local.isLeader, local.genesis != nil else { return }
         raiseVersion(&local)
-        if !areMembersChanging { settleRestores(&local) }
+        if !areMembersChanging {
+            settleRestores(&local)
+            local.promoteSurvivor()
+        }
         expireSessions(&local)
+        guard local.version >= .sites, local.now.milliseconds(since: reviewedMembersAt) >= local.settings.reportMilliseconds
+        else {
+            return
+        }
+        reviewedMembersAt = local.now
+        let profiles = local.unrecordedProfiles
+        if !profiles.isEmpty { _ = try? local.propose(profiles) }
+        removeOutdatedReader(&local)
+    }
+
+    /// A reader that was silent during a restore may have the entry, and can never apply it now that the file is gone.
+    private func removeOutdatedReader(_ local: inout LocalNode) {
+        for node in local.core.configuration.learners where local.topology.isReader(node) && local.isHeard(node) {
+            guard let status = local.peers[node]?.status, !status.isEmpty, status.applied < local.restore.settled else {
+                continue
+            }
+            let decision = Decision(
+                .reap, action: "remove node \(node)", reason: "this reader missed the restore of a snapshot")
+            _ = try? local.propose([.record(decision)], steps: [MembershipStep(.remove, node)])
+        }
     }
 
     private func isDue(_ last: ClockReading?, _ local: LocalNode) -> Bool {
@@ -19,7 +44,7 @@ struct Housekeeping: Sendable {
     /// The least of what the members say of themselves; nil: one has said nothing.
     private func least<Value: Comparable>(_ own: Value, _ value: KeyPath<NodeStatus, Value>, _ local: LocalNode) -> Value? {
         var least = own
-        for member in local.core.configuration.members where member != local.id {
+        for member in local.awaitedMembers where member != local.id {
             guard let status = local.peers[member]?.status else { return nil }
             least = min(least, status[keyPath: value])
         }
@@ -35,7 +60,8 @@ struct Housekeeping: Sendable {
     /// All members know newer rules: from the entry on, all apply by them. Not while a change of members is unapplied: it may
     /// add a node with an older build, which does not count here yet.
     private mutating func raiseVersion(_ local: inout LocalNode) {
-        guard !local.core.hasUnappliedChange, isDue(raisedVersionAt, local), let known = local.commonVersion,
+        guard local.version < local.settings.version, !local.core.hasUnappliedChange, isDue(raisedVersionAt, local),
+            let known = local.commonVersion,
             known > local.version
         else { return }
         raisedVersionAt = local.now

@@ -15,7 +15,8 @@ struct LeadershipTransfer: Sendable {
     }
 
     private struct Attempt: Sendable {
-        let caller: CommandCaller
+        /// Nil: the autopilot.
+        let caller: CommandCaller?
         let target: NodeID
         var phase: Phase
     }
@@ -26,10 +27,13 @@ struct LeadershipTransfer: Sendable {
 
     private var current: Attempt?
 
-    mutating func begin(to target: NodeID, _ caller: CommandCaller, _ local: inout LocalNode) {
+    mutating func begin(to target: NodeID, _ caller: CommandCaller?, _ local: inout LocalNode) {
         guard local.isLeader, current == nil else {
             local.tell(caller, .refused(local.isLeader ? .busy : .notLeader(local.core.leader)))
             return
+        }
+        if caller?.isOperator == true, let refusal = local.objection(toLeader: target) {
+            return local.tell(caller, .refused(refusal))
         }
         let ticks = Self.awaitedHeartbeatCount * local.settings.raft.heartbeatTicks
         current = Attempt(caller: caller, target: target, phase: .awaitingTarget(ticks: ticks))

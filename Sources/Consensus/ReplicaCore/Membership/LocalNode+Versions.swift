@@ -11,10 +11,13 @@ extension LocalNode {
     /// the leader is about to raise that, or has proposed to.
     var commonVersion: ClusterVersion? {
         var common = settings.version
-        for member in core.configuration.members where member != id {
+        for member in awaitedMembers where member != id {
             guard let status = peers[member]?.status else { return nil }
             common = min(common, status.version)
         }
         return common
     }
+
+    /// What the build of a new member must know.
+    var neededVersion: ClusterVersion { max(version, commonVersion ?? .first) }
 }

@@ -3,33 +3,36 @@ import Raft
 /// What a change of members carries besides its steps: whose disks the new nodes are, and where they are reached.
 struct MemberContext: Hashable {
     static let layoutVersion: UInt8 = 1
+    /// With an update of the topology. It needs `ClusterVersion.sites`.
+    static let updatingLayoutVersion: UInt8 = 2
 
     /// Sorted by node.
-    var members: [Member]
+    var members: [Member] = []
+    var update: TopologyUpdate?
 
-    init(_ members: [Member]) {
+    init(_ members: [Member], update: TopologyUpdate? = nil) {
         self.members = members
+        self.update = update
     }
 
     func encoded() -> [UInt8] {
-        guard !members.isEmpty else { return [] }
-        var bytes: [UInt8] = [Self.layoutVersion]
+        guard !members.isEmpty || update != nil else { return [] }
+        var bytes: [UInt8] = [update == nil ? Self.layoutVersion : Self.updatingLayoutVersion]
         bytes.append(members)
+        if let update { bytes.append(update) }
         return bytes
     }
 
-    /// No members if the bytes are not such a context: consensus has accepted the change, and all replicas must find the same.
+    /// Empty if the bytes are not such a context: consensus has accepted the change, and all replicas must find the same.
     init(decoding bytes: [UInt8]) {
+        let hasUpdate = bytes.first == Self.updatingLayoutVersion
         do throws(DecodingFault) {
-            guard !bytes.isEmpty else {
-                members = []
-                return
-            }
             var reader = BytesReader(bytes)
-            try reader.readVersion(Self.layoutVersion)
+            try reader.readVersion(hasUpdate ? Self.updatingLayoutVersion : Self.layoutVersion)
             members = try reader.readMembers(max: MembershipLimits.listCountMax)
+            if hasUpdate { update = try reader.readTopologyUpdate() }
             try reader.expectEnd()
-        } catch { members = [] }
+        } catch { (members, update) = ([], nil) }
     }
 }
 

@@ -8,6 +8,8 @@ struct Membership: Sendable {
         case wait
         /// Too few voters seem to be alive. That is the outcome if it lasts.
         case awaitQuorum(or: CommandOutcome)
+        /// Another change is in the way. That is the outcome if it lasts.
+        case awaitTurn(or: CommandOutcome)
         case enter(MembershipOperation.Step)
         case finish(CommandOutcome)
     }
@@ -24,7 +26,9 @@ struct Membership: Sendable {
     private var lookedForMovesAt = ClockReading.zero
 
     /// - Parameter caller: nil: the leader itself.
-    mutating func begin(_ command: OperatorCommand, _ caller: CommandCaller?, _ local: inout LocalNode) {
+    mutating func begin(
+        _ command: OperatorCommand, _ caller: CommandCaller?, decision: Decision? = nil, _ local: inout LocalNode
+    ) {
         if let caller, let running = operation, running.command == command {
             operation?.repeaters.append(caller)
             if running.repeaters.count == Self.repeaterCountMax {
@@ -33,9 +37,10 @@ struct Membership: Sendable {
             return
         }
         do throws(CommandRefusal) {
-            let next = try MembershipOperation(command, caller, local)
+            var next = try MembershipOperation(command, caller, local)
+            if let decision { next.decision = decision }
             guard local.isLeader else { throw .notLeader(local.core.leader) }
-            if let running = operation {
+            if let running = operation, !running.isTentative {
                 guard running.isCancelled(by: next) else { throw .busy }
                 interruptedJoin = running
             }
@@ -70,9 +75,13 @@ struct Membership: Sendable {
     /// A node that was alone adds the others of its configuration, one after the other, each once in the cluster's life.
     private mutating func addConfigured(_ local: inout LocalNode) {
         guard local.genesis?.members.count == 1, local.configured.count > 1, !local.core.configuration.isJoint else { return }
+        guard local.topology.predecessors.isEmpty, !local.topology.wasAssigned(local.id) else { return }
+        let hasSpares = local.topology.plan != nil || local.topology.areVotersChosen
         for other in local.configured where operation == nil && other.node != local.id {
-            let isLearner = local.core.configuration.learners.hasSorted(other.node)
-            guard local.members.member(other.node) == nil || isLearner, local.peers[other.node]?.status != nil else { continue }
+            let isHalfAdded = !hasSpares && local.core.configuration.learners.hasSorted(other.node)
+            guard local.members.member(other.node) == nil || isHalfAdded, local.peers[other.node]?.status != nil,
+                !local.topology.wasAssigned(other.node)
+            else { continue }
             begin(.add(other.node, address: other.address), nil, &local)
         }
     }
@@ -84,12 +93,18 @@ struct Membership: Sendable {
         leaveJointIfDue(&local)
         while let operation {
             self.operation?.quorumMissedAt = nil
+            self.operation?.blockedAt = nil
             switch move(operation, &local) {
             case .wait: return
             case .awaitQuorum(let outcome):
                 let since = operation.quorumMissedAt ?? local.now
                 self.operation?.quorumMissedAt = since
                 if local.now.milliseconds(since: since) < local.settings.retryMilliseconds { return }
+                finish(outcome, &local)
+            case .awaitTurn(let outcome):
+                let since = operation.blockedAt ?? local.now
+                self.operation?.blockedAt = since
+                if local.now.milliseconds(since: since) < local.settings.membership.stepMilliseconds { return }
                 finish(outcome, &local)
             case .enter(let step):
                 self.operation?.step = step
@@ -154,10 +169,10 @@ struct Membership: Sendable {
         }
         // What is in the log may settle a restore. (None is settled while this goes on.)
         guard local.applied >= operation.lastIndex else { return wait(operation, or: .unknown(.timedOut), local) }
+        if let refusal = local.objection(toVoter: id) { return .finish(.refused(refusal)) }
         if known == nil, !status.isEmpty { return .finish(.refused(.notEmpty(id))) }
         if !status.isEmpty, status.applied < local.restore.settled { return .finish(.refused(.outdated(id))) }
-        let neededVersion = max(local.version, local.commonVersion ?? .first)
-        if status.version < neededVersion { return .finish(.refused(.unsupportedVersion(id, status.version))) }
+        if status.version < local.neededVersion { return .finish(.refused(.unsupportedVersion(id, status.version))) }
         if local.core.configuration.learners.hasSorted(id) { return .enter(.catchingUp) }
         let member = Member(NodeIdentity(id, peer.incarnation), address: newcomer.address)
         return propose([MembershipStep(.addLearner, id)], members: [member], operation, &local) { .adding($0) }
@@ -171,15 +186,16 @@ struct Membership: Sendable {
         let change = ConfigurationChange(steps, context: MemberContext(members).encoded())
         do throws(ChangeRefusal) {
             return .enter(next(try local.core.proposeChange(change, isForced: operation.isForced).index))
-        } catch {
-            let refused = CommandOutcome.refused(.change(error))
-            switch error {
-            // It passes.
-            case .underWay, .proposal(.transferring), .proposal(.tooMuchUncommitted): return wait(operation, or: refused, local)
-            // A leader forgets whom it has heard once in each election timeout, and a new one has heard nobody.
-            case .losesQuorum where operation.isPatient: return .awaitQuorum(or: refused)
-            case .proposal, .impossible, .losesQuorum: return .finish(refused)
-            }
+        } catch { return move(after: error, operation) }
+    }
+
+    private func move(after refusal: ChangeRefusal, _ operation: MembershipOperation) -> Move {
+        let refused = CommandOutcome.refused(.change(refusal))
+        switch refusal {
+        case .underWay, .proposal(.transferring), .proposal(.tooMuchUncommitted): return .awaitTurn(or: refused)
+        // A leader forgets whom it has heard once in each election timeout, and a new one has heard nobody.
+        case .losesQuorum where operation.isPatient: return .awaitQuorum(or: refused)
+        case .proposal, .impossible, .losesQuorum: return .finish(refused)
         }
     }
 
@@ -190,6 +206,7 @@ struct Membership: Sendable {
                 ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
         case .changeAddress(let member):
             return propose([MembershipStep(.update, member.node)], members: [member], operation, &local) { .changing($0) }
+        case .voters(let voters): return awaitSpares(among: voters, operation, local) ?? setVoters(voters, operation, &local)
         case .add(let node):
             return awaitLearner(node, operation, &local)
                 ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
@@ -199,23 +216,18 @@ struct Membership: Sendable {
         }
     }
 
-    /// A learner that is promoted too early holds up every commit that needs it: the share says that it has nearly all, the gap
-    /// that the rest is soon there, however long the log. Too slow: it is taken back.
+    /// A learner that is too slow is taken back.
     ///
     /// - Returns: nil if it has caught up.
     private mutating func awaitLearner(_ node: NodeID, _ operation: MembershipOperation, _ local: inout LocalNode) -> Move? {
         guard let progress = local.core.progress(of: node) else { return .finish(.refused(.notMember(node))) }
         let policy = local.settings.membership
-        let last = local.core.lastIndex
-        let gap = last - progress.match
+        let gap = local.core.lastIndex - progress.match
         // A rejection moves `next` back. A learner that an earlier leader added also passes this test, and gets the full time.
         if progress.match > .zero || progress.next < operation.lastIndex || progress.state == .snapshot {
             self.operation?.hasAnswered = true
         }
-        let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
-        let needed = last.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
-        let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
-        if progress.isActive, progress.state == .replicate, gap <= policy.gapCountMax, isNearlyThere {
+        if local.hasLog(node) {
             self.operation?.logCaughtUp(on: node, local)
             if let updated = self.operation, hasBodies(node, updated, local) { return nil }
         }
@@ -232,6 +244,58 @@ struct Membership: Sendable {
             return .wait
         }
         return propose([MembershipStep(.remove, node)], operation, &local) { .takingBack($0, refusal) }
+    }
+
+    // MARK: These voters
+
+    /// The learners have been members for a while, so they get only one step's time, and stay members if they fail.
+    ///
+    /// - Returns: nil if all that are to get a vote have the log and the bodies.
+    private mutating func awaitSpares(among voters: [NodeID], _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
+        if operation.isTentative {
+            // What the autopilot decided by may have changed since.
+            let silentCount = local.core.configuration.voters.count { !local.isHeard($0) }
+            guard operation.plan == local.activePlan, silentCount < 2 else { return .finish(.refused(.busy)) }
+        }
+        var obstacle: String?
+        for node in voters where !local.core.configuration.hasVoter(node) {
+            guard local.core.configuration.learners.hasSorted(node) else { return .finish(.refused(.notMember(node))) }
+            if let refusal = local.objection(toVoter: node) { return .finish(.refused(refusal)) }
+            let missing = local.bodyReport(of: node)?.missingCount(upTo: operation.bodiesIndex)
+            if missing == 0 { self.operation?.holders.insert(node) }
+            if !local.isHeard(node) {
+                obstacle = "node \(node) is not responding"
+            } else if self.operation?.holders.contains(node) != true {
+                obstacle =
+                    missing.map { "node \(node) lacks \($0) of the bodies" } ?? "node \(node) has not confirmed its bodies"
+            } else if !local.hasLog(node), obstacle == nil {
+                obstacle = "node \(node) has not caught up with the log"
+            }
+        }
+        return obstacle.map { wait(operation, or: .refused(.because(.conflict, "the voters were not changed: \($0)")), local) }
+    }
+
+    /// A leader that loses its vote leads until the joint configuration ends, and then hands over.
+    private func setVoters(_ voters: [NodeID], _ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
+        guard local.isTopologySettled, !local.core.configuration.isJoint else { return .awaitTurn(or: .refused(.busy)) }
+        let current = local.core.configuration.voters
+        guard max(current.count, voters.count) <= Plan.voterCountMax else { return .finish(.refused(.tooManyMembers)) }
+        let (living, needed) = (voters.count { local.isHeard($0) }, voters.count / 2 + 1)
+        guard living >= needed else { return .awaitQuorum(or: .refused(.change(.losesQuorum(active: living, needed: needed)))) }
+        var steps = voters.filter { !current.hasSorted($0) }.map { MembershipStep(.addVoter, $0) }
+        steps += current.filter { !voters.hasSorted($0) }.map { MembershipStep(.addLearner, $0) }
+        var changes: [TopologyChange] = []
+        if case .switchSite(let site) = operation.command, var plan = local.topology.plan, plan.sites != [site] {
+            plan.voters = [site: voters.count]
+            plan.leaderSites = []
+            changes.append(.setPlan(plan))
+        }
+        if steps.isEmpty, changes.isEmpty { return .finish(.done) }
+        changes.append(.chooseVoters)
+        if let decision = operation.decision { changes.append(.record(decision)) }
+        do throws(ChangeRefusal) {
+            return .enter(.changing(try local.propose(changes, steps: steps, transition: .jointImplicit)))
+        } catch { return move(after: error, operation) }
     }
 
     // MARK: Quorums

@@ -6,6 +6,7 @@ import Raft
 /// ```
 ///   add:     contacting ─► adding ─► catching up ─► promoting ─► done
 ///   replace: contacting ─► adding ─► catching up ─► exchanging (joint) ─► done
+///   voters:                          catching up ─► exchanging (joint) ─► done
 ///   remove:                                         removing ─► done
 ///   address:                                        updating ─► done
 ///                                        └─► too slow: taking back ─► refused
@@ -16,6 +17,8 @@ struct MembershipOperation: Sendable {
         case replace(NodeID, with: NodeID)
         case remove(NodeID)
         case changeAddress(Member)
+        /// Sorted, and not empty.
+        case voters([NodeID])
     }
 
     enum Step: Sendable {
@@ -54,6 +57,14 @@ struct MembershipOperation: Sendable {
     let lastIndex: LogIndex
     /// The least that the new node has lacked of the bodies.
     var missingByteCount = UInt64.max
+    /// Since when another change has kept this step from being proposed.
+    var blockedAt: ClockReading?
+    /// The future voters that have reported all bodies up to `bodiesIndex`. Under load they seldom lack none at the same time.
+    var holders: Set<NodeID> = []
+    /// What the history is to say of a change of voters.
+    var decision: Decision?
+    /// The plan that was in force when it began.
+    let plan: Plan?
 
     /// - Throws: if it cannot be carried out as the members are.
     init(_ command: OperatorCommand, _ caller: CommandCaller?, _ local: LocalNode) throws(CommandRefusal) {
@@ -78,14 +89,23 @@ struct MembershipOperation: Sendable {
             }
             guard !address.isEmpty, address.count <= Member.addressByteCountMax else { throw .invalidAddress }
             goal = .changeAddress(Member(member.identity, address: address))
-        case .transferLeadership, .verify, .takeSnapshot: preconditionFailure("the members stay")
+        case .setVoters(let voters):
+            if caller != nil, let refusal = local.objection(toVoters: voters) { throw refusal }
+            goal = .voters(voters.sorted())
+        case .switchSite(let site):
+            let voters = try local.chooseVoters(in: site)
+            goal = .voters(voters)
+            decision = Decision(
+                .switchSite, action: "move the votes to \(Phrase.nodes(voters))", reason: "an operator switched to site \(site)"
+            )
+        case .transferLeadership, .verify, .takeSnapshot, .changeTopology, .join, .leave:
+            preconditionFailure("not an operation on the members")
         }
         if let newcomer {
             guard newcomer.address.count <= Member.addressByteCountMax else { throw .invalidAddress }
             guard !configuration.voters.hasSorted(newcomer.node) else { throw .alreadyVoter(newcomer.node) }
-            guard configuration.members.count < MembershipLimits.listCountMax / 2,
-                local.members.count < MembershipLimits.memberCountMax
-            else { throw .tooManyMembers }
+            if let refusal = local.objection(toVoter: newcomer.node) { throw refusal }
+            guard local.hasRoomForMember else { throw .tooManyMembers }
         }
         self.caller = caller
         self.command = command
@@ -95,6 +115,7 @@ struct MembershipOperation: Sendable {
         (stepBeganAt, since) = (local.now, local.now)
         bodiesIndex = local.core.commit
         lastIndex = local.core.lastIndex
+        plan = local.activePlan
     }
 
     /// The new node has stored nearly all of the log, but it learns of the bodies in it only as it applies the entries.
@@ -115,10 +136,10 @@ struct MembershipOperation: Sendable {
     }
 
     /// The caller does not look at this node's role first: it may have been the leader for an instant only.
-    var isPatient: Bool {
-        switch caller {
-        case .asked, .peer: true
-        case .driver, nil: false
-        }
+    var isPatient: Bool { caller?.isOperator ?? false }
+
+    /// The autopilot began it and has proposed nothing yet, so it gives way to operators.
+    var isTentative: Bool {
+        if case .catchingUp = step, case .voters = goal { caller == nil && repeaters.isEmpty } else { false }
     }
 }

@@ -5,6 +5,7 @@ package struct MembershipProgress: Sendable, Hashable {
     package enum Kind: String, Sendable {
         case add, remove, replace
         case changeAddress = "change_address"
+        case setVoters = "set_voters"
     }
 
     package enum Step: String, Sendable {
@@ -15,7 +16,7 @@ package struct MembershipProgress: Sendable, Hashable {
     }
 
     package var kind: Kind
-    /// The node that is added, that leaves, or whose address changes.
+    /// The node that is added, that leaves, or whose address changes. Of `setVoters`: the first of them.
     package var node: NodeID
     /// Of `replace`: the node that takes its place.
     package var newNode: NodeID?
@@ -35,6 +36,7 @@ extension MembershipOperation {
             case .remove(let node): (.remove, node, nil)
             case .replace(let old, let new): (.replace, old, new)
             case .changeAddress(let member): (.changeAddress, member.node, nil)
+            case .voters(let voters): (.setVoters, voters[0], nil)
             }
         let step: MembershipProgress.Step =
             switch self.step {

@@ -14,6 +14,15 @@ package enum OperatorCommand: Sendable, Hashable {
     /// Compares the digests of all members' states at one index.
     case verify
     case takeSnapshot
+    // Large cases are indirect, because every event and effect is as large as the largest.
+    indirect case changeTopology(TopologyChange)
+    /// Makes exactly these members the voters, in one joint change. The other voters become spares.
+    case setVoters([NodeID])
+    /// Moves all votes to the site, and changes the plan to match if there is one.
+    case switchSite(String)
+    indirect case join(JoinRequest)
+    /// Removes a node that has no vote, even while another operation on the members is under way.
+    case leave(NodeID)
 
     /// What the audit calls it, on the node that is asked as on the one that carries it out.
     package enum Action: String, Sendable {
@@ -24,6 +33,10 @@ package enum OperatorCommand: Sendable, Hashable {
         case transferLeadership = "transfer-leadership"
         case verify
         case takeSnapshot = "snapshot"
+        case changeTopology = "change-topology"
+        case setVoters = "set-voters"
+        case switchSite = "switch-site"
+        case join, leave
     }
 }
 
@@ -32,6 +45,7 @@ package enum CommandOutcome: Sendable, Hashable {
     /// The snapshot that was asked for.
     case snapshot(SnapshotID)
     case verified(DigestComparison)
+    indirect case joined(JoinGrant)
     /// Nothing has changed, or what had was taken back.
     case refused(CommandRefusal)
     /// It may still come to pass, wholly or in part; asking again goes on from there.
@@ -67,6 +81,7 @@ package enum CommandRefusal: Error, Hashable, Sendable {
     case snapshotFailed(String)
     case tooManyMembers
     case invalidAddress
+    case topology(TopologyRefusal)
     case stopped(StopReason)
     /// In the words of the leader, where it is another node.
     case other(String)
@@ -76,4 +91,30 @@ package enum CommandDoubt: Error, Hashable, Sendable {
     case leadershipLost
     case timedOut
     case stopped(StopReason)
+}
+
+extension OperatorCommand {
+    /// Older builds could not decode it.
+    var needsSites: Bool {
+        switch self {
+        case .changeTopology, .setVoters, .switchSite, .join, .leave: true
+        case .add, .remove, .replace, .changeAddress, .transferLeadership, .verify, .takeSnapshot: false
+        }
+    }
+
+    /// Why no cluster would take it. Such a command may have no encoding, so it is never forwarded.
+    var defect: String? {
+        switch self {
+        case .changeTopology(let change): return change.defect
+        case .setVoters(let voters):
+            let isValid = (1...Plan.voterCountMax).contains(voters.count) && Set(voters).count == voters.count
+            return isValid && !voters.contains(NodeID(0))
+                ? nil : "the voters must be 1 to \(Plan.voterCountMax) different nodes"
+        case .switchSite(let site):
+            return MemberProfile.isValid(name: site) ? nil : "a site's name must have \(MemberProfile.nameRule)"
+        case .join(let request): return request.defect
+        case .leave(let node): return node.rawValue > 0 ? nil : "a node's id cannot be 0"
+        case .add, .remove, .replace, .changeAddress, .transferLeadership, .verify, .takeSnapshot: return nil
+        }
+    }
 }

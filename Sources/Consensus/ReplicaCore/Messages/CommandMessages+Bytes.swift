@@ -9,6 +9,11 @@ package enum CommandCode: UInt8, Sendable, CaseIterable {
     case transferLeadership = 4
     case changeAddress = 5
     case verify = 6
+    case changeTopology = 7
+    case setVoters = 8
+    case switchSite = 9
+    case join = 10
+    case leave = 11
 }
 
 /// What the first byte of an outcome says.
@@ -17,6 +22,7 @@ package enum CommandOutcomeCode: UInt8, Sendable, CaseIterable {
     case refused = 1
     case unknown = 2
     case verified = 3
+    case joined = 4
 }
 
 package enum CommandRefusalCode: UInt8, Sendable, CaseIterable {
@@ -38,6 +44,7 @@ package enum CommandRefusalCode: UInt8, Sendable, CaseIterable {
     case invalidAddress = 16
     case other = 17
     case outdated = 18
+    case topology = 19
 }
 
 package enum CommandDoubtCode: UInt8, Sendable, CaseIterable {
@@ -70,6 +77,21 @@ extension [UInt8] {
             append(CommandCode.changeAddress.rawValue)
             append(node, address)
         case .verify: append(CommandCode.verify.rawValue)
+        case .changeTopology(let change):
+            append(CommandCode.changeTopology.rawValue)
+            appendChange(change)
+        case .setVoters(let voters):
+            append(CommandCode.setVoters.rawValue)
+            append(voters.sorted())
+        case .switchSite(let site):
+            append(CommandCode.switchSite.rawValue)
+            appendText(site)
+        case .join(let request):
+            append(CommandCode.join.rawValue)
+            append(request)
+        case .leave(let node):
+            append(CommandCode.leave.rawValue)
+            appendLittleEndian(node.rawValue)
         case .takeSnapshot: preconditionFailure("a snapshot is taken where it is asked for")
         }
     }
@@ -101,6 +123,9 @@ extension [UInt8] {
                 appendLittleEndian(row.node.rawValue)
                 append(row.digest)
             }
+        case .joined(let grant):
+            append(CommandOutcomeCode.joined.rawValue)
+            append(grant)
         case .snapshot: preconditionFailure("a snapshot is taken where it is asked for")
         }
     }
@@ -156,8 +181,11 @@ extension [UInt8] {
         case .invalidAddress: code(.invalidAddress)
         case .other(let text):
             code(.other)
-            appendLittleEndian(UInt16(text.utf8.count))
-            append(contentsOf: text.utf8)
+            appendText(text)
+        case .topology(let refusal):
+            code(.topology)
+            append(refusal.kind.rawValue)
+            appendText(refusal.description)
         case .change, .transfer, .snapshotFailed, .stopped: preconditionFailure("a refusal that is not for peers")
         }
     }
@@ -196,6 +224,11 @@ extension BytesReader {
         case .transferLeadership: return .transferLeadership(to: try readNode("node"))
         case .changeAddress: return .changeAddress(try readNode("node"), address: try readAddress())
         case .verify: return .verify
+        case .changeTopology: return .changeTopology(try readTopologyChange())
+        case .setVoters: return .setVoters(try readNodes("voters", max: Plan.voterCountMax))
+        case .switchSite: return .switchSite(try readText("site"))
+        case .join: return .join(try readJoinRequest())
+        case .leave: return .leave(try readNode("node"))
         }
     }
 
@@ -209,6 +242,7 @@ extension BytesReader {
         let code: CommandOutcomeCode = try readCode("outcome")
         switch code {
         case .done: return .done
+        case .joined: return .joined(try readJoinGrant())
         case .refused: return .refused(try readCommandRefusal())
         case .unknown:
             let doubt: CommandDoubtCode = try readCode("doubt")
@@ -254,10 +288,8 @@ extension BytesReader {
         case .notTakenOver: return .notTakenOver
         case .tooManyMembers: return .tooManyMembers
         case .invalidAddress: return .invalidAddress
-        case .other:
-            let count = try readCount16("words", max: CommandAnswer.textByteCountMax)
-            guard let text = String(validating: try readBytes(count), as: UTF8.self) else { throw .invalid(field: "words") }
-            return .other(text)
+        case .other: return .other(try readText("words"))
+        case .topology: return .topology(TopologyRefusal(try readCode("kind of refusal"), try readText("words")))
         }
     }
 

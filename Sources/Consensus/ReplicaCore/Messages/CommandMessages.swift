@@ -60,7 +60,7 @@ extension CommandOutcome {
     /// What another node is told: what concerns this one alone is told in words, or left out.
     package var forPeers: CommandOutcome {
         switch self {
-        case .done, .verified: self
+        case .done, .verified, .joined: self
         case .snapshot: .done
         case .unknown(.stopped): .unknown(.leadershipLost)
         case .unknown(.leadershipLost), .unknown(.timedOut): self
@@ -74,7 +74,7 @@ extension CommandRefusal {
         switch self {
         case .notLeader, .busy, .alreadyVoter, .notMember, .identityTaken, .notEmpty, .outdated, .unreachable,
             .unsupportedVersion,
-            .didNotCatchUp, .bodiesLacking, .notTakenOver, .tooManyMembers, .invalidAddress:
+            .didNotCatchUp, .bodiesLacking, .notTakenOver, .tooManyMembers, .invalidAddress, .topology:
             self
         case .change(.losesQuorum), .transfer(.notVoter), .transfer(.inactive): self
         case .change(.underWay), .change(.proposal(.transferring)): .busy
@@ -88,10 +88,5 @@ extension CommandRefusal {
         }
     }
 
-    private static func words(_ text: String) -> CommandRefusal {
-        guard text.utf8.count > CommandAnswer.textByteCountMax else { return .other(text) }
-        var cut = text.prefix(CommandAnswer.textByteCountMax)
-        while cut.utf8.count > CommandAnswer.textByteCountMax { cut.removeLast() }
-        return .other(String(cut))
-    }
+    private static func words(_ text: String) -> CommandRefusal { .other(text.clipped) }
 }

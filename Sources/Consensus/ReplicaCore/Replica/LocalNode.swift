@@ -29,12 +29,18 @@ package struct LocalNode: Sendable {
     // The replicated state, as of the last entry that is known to be applied here.
     package internal(set) var applied: LogIndex
     package internal(set) var genesis: Genesis?
-    /// All that ever were members, sorted by node.
+    /// The current ones, and the former ones whose ids an operator chose; sorted by node.
     package internal(set) var members: [Member]
     package private(set) var version: ClusterVersion
     private(set) var sessions: [SessionID]
     /// What the state says of replacements of itself.
     package private(set) var restore: RestoreState
+    package internal(set) var topology: Topology
+
+    /// The last change of the topology that this node has proposed.
+    var topologyProposal = (index: LogIndex.zero, term: Term.zero)
+    /// The leader's latest, which may be this node.
+    var autopilotReport: (status: AutopilotStatus, at: ClockReading)?
 
     /// What this node lacks of the bodies.
     package internal(set) var bodies: BodyReport
@@ -76,6 +82,7 @@ package struct LocalNode: Sendable {
         version = begin.state.version
         sessions = begin.state.sessions
         restore = begin.state.restore
+        topology = begin.state.topology
         phase = cluster == nil ? begin.emptyPhase : .member
         var stored = begin.stored
         if genesis != nil {
@@ -134,6 +141,7 @@ package struct LocalNode: Sendable {
         if let members = report.members { self.members = members }
         if let version = report.version { self.version = version }
         if let restore = report.restore { take(restore) }
+        if let topology = report.topology { self.topology = topology }
         for change in report.sessions { take(change) }
         if report.hasReplacedState { doubtBodies() }
         if report.members != nil || core.configuration != before { emitContacts() }
@@ -150,6 +158,7 @@ package struct LocalNode: Sendable {
         version = state.version
         applied = state.applied
         sessions = state.sessions
+        topology = state.topology
         take(state.restore)
         doubtBodies()
     }

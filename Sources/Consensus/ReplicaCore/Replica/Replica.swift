@@ -32,6 +32,8 @@ package struct Replica: Sendable {
     private var verification = Verification()
     private var housekeeping = Housekeeping()
     private var commands = Commands()
+    private var topologyCommands = TopologyCommands()
+    private var autopilot = Autopilot()
     package private(set) var integrity = Integrity()
 
     /// - Throws: if what the disk holds does not belong together; `ReplicaStart.repair` comes first.
@@ -71,6 +73,10 @@ package struct Replica: Sendable {
         local.now = max(local.now, now)
         if case .stopped(let reason) = local.phase {
             if case .diverged = reason { local.finishApplying(after: event) }
+            if case .frozen = reason, case .halt(let next) = event, next != reason {
+                local.phase = .stopped(next)
+                local.effects.append(.stopped(next))
+            }
             refuse(event, reason)
             return
         }
@@ -127,6 +133,7 @@ package struct Replica: Sendable {
             local.founded(genesis)
             snapshots.logSizes.restart(at: genesis.index)
         case .stop: stop(.shutdown)
+        case .halt(let reason): stop(reason)
         }
         if let detail = local.divergence { stop(.diverged(detail)) }
         settleCommands()
@@ -171,6 +178,9 @@ package struct Replica: Sendable {
             membership.advance(&local)
         case .freeSpace(let byteCount): local.peers.took(freeByteCount: byteCount, from: sender)
         case .health(let report): local.take(report, from: sender)
+        case .vitals(let vitals): local.take(vitals, from: sender)
+        case .introduction(let leader): local.take(introduction: leader, from: sender)
+        case .autopilot(let status): if sender == local.core.leader { local.autopilotReport = (status, local.now) }
         case .refusal(let refusal): local.refused(refusal, by: sender)
         case .command(let request): commands.receive(request, from: sender, &local)
         case .commandAnswer(let answer): commands.receive(answer, from: sender, &local)
@@ -188,6 +198,9 @@ package struct Replica: Sendable {
         proposals.applied(report, &local)
         reads.applied(&local)
         membership.advance(&local)
+        // Before the commands, so that a stream of joins cannot keep it from its turn.
+        if case .some = report.topology { autopilot.advance(isUrgent: true, &membership, &leadershipTransfer, &local) }
+        topologyCommands.advance(&local)
         verification.advance(&local)
         snapshots.takeIfDue(&local)
     }
@@ -214,6 +227,7 @@ package struct Replica: Sendable {
             local.core.tick()
             logWrites.watch(&local)
             local.askForClocks()
+            local.watchPeers()
         }
         proposals.tick(&local)
         reads.tick(&local)
@@ -223,6 +237,8 @@ package struct Replica: Sendable {
             membership.tick(&local)
             leadershipTransfer.tick(&local)
             housekeeping.tick(areMembersChanging: membership.operation != nil, &local)
+            autopilot.advance(&membership, &leadershipTransfer, &local)
+            topologyCommands.advance(&local)
             settleCommands()
             commands.tick(&leadershipTransfer, &local)
             settleCommands()
@@ -249,11 +265,14 @@ package struct Replica: Sendable {
             local.tell(caller, .refused(.notLeader(nil)))
             return
         }
+        if let defect = command.defect { return local.tell(caller, .refused(.because(.invalid, defect))) }
+        if command.needsSites, local.version < .sites { return local.tell(caller, .refused(.notUpgraded)) }
         switch command {
+        case .changeTopology, .join, .leave: topologyCommands.begin(command, caller, &local)
         case .takeSnapshot: snapshots.take(for: caller, &local)
         case .transferLeadership(let target): leadershipTransfer.begin(to: target, caller, &local)
         case .verify: verification.begin(caller, &local)
-        case .add, .remove, .replace, .changeAddress: membership.begin(command, caller, &local)
+        case .add, .remove, .replace, .changeAddress, .setVoters, .switchSite: membership.begin(command, caller, &local)
         }
     }
 
@@ -291,7 +310,10 @@ package struct Replica: Sendable {
             logWrites.add(append.token, at: local.now)
             local.effects.append(.log(snapshots.work(for: append)))
         }
-        if !ready.apply.isEmpty { local.effects.append(.apply(ready.apply)) }
+        if !ready.apply.isEmpty {
+            if topologyCommands.answerLeaver(&local) { commands.tellOutcomes(&local) }
+            local.effects.append(.apply(ready.apply))
+        }
         for fetch in ready.fetches { local.effects.append(.fetch(fetch)) }
         for read in ready.reads { reads.confirmed(read, &local) }
         if let position = ready.failedReads { reads.fail(upTo: position) }
@@ -306,6 +328,7 @@ package struct Replica: Sendable {
         if softState.role != .leader {
             snapshots.endTransfers(&local)
             membership.leadershipLost(&local)
+            topologyCommands.advance(&local)
             verification.leadershipLost(&local)
         }
         proposals.softStateChanged(&local)
@@ -326,6 +349,7 @@ package struct Replica: Sendable {
         snapshots.end(reason, &local)
         leadershipTransfer.end(reason, &local)
         membership.end(reason, &local)
+        topologyCommands.end(reason, &local)
         verification.leadershipLost(&local)
         settleCommands()
         commands.end(reason, &local)
@@ -345,7 +369,7 @@ package struct Replica: Sendable {
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
-            .wallClock, .observed, .logSpace,
+            .wallClock, .observed, .logSpace, .halt,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

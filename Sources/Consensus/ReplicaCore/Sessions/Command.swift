@@ -10,6 +10,7 @@ package enum Command: Hashable, Sendable {
     case raiseVersion(ClusterVersion)
     /// Every member has applied the replacements of the state up to that entry: their files may go (`RestoreState`).
     case settleRestores(LogIndex)
+    case topology(TopologyUpdate)
 }
 
 /// An operation with what makes a repetition of it known.
@@ -48,6 +49,7 @@ extension Command {
     package static let raiseVersionCode: UInt8 = 4
     package static let restoreCode: UInt8 = 5
     package static let settleRestoresCode: UInt8 = 6
+    package static let topologyCode: UInt8 = 7
 
     /// Layout version, kind, session.
     package static let sessionHeaderByteCount = 22
@@ -58,11 +60,16 @@ extension Command {
         switch self {
         case .openSession(let session), .expireSession(let session): session
         case .operation(let operation): operation.session
-        case .raiseVersion, .settleRestores: nil
+        case .raiseVersion, .settleRestores, .topology: nil
         }
     }
 
     package func encoded() -> [UInt8] {
+        if case .topology(let update) = self {
+            var bytes = [Self.layoutVersion, Self.topologyCode]
+            bytes.append(update)
+            return bytes
+        }
         var byteCountMax = Self.operationHeaderByteCount
         if case .operation(let operation) = self { byteCountMax += operation.operation.count }
         return [UInt8](byteCountMax: byteCountMax) { bytes in
@@ -85,6 +92,7 @@ extension Command {
                 bytes.append(Self.layoutVersion)
                 bytes.append(Self.settleRestoresCode)
                 bytes.appendLittleEndian(index.rawValue)
+            case .topology: preconditionFailure("its size is not known beforehand")
             }
         }
     }
@@ -109,6 +117,7 @@ extension Command {
                     operation: reader.readRest()))
         case Self.raiseVersionCode: self = .raiseVersion(ClusterVersion(try reader.readUInt32()))
         case Self.settleRestoresCode: self = .settleRestores(try reader.readIndex("index"))
+        case Self.topologyCode: self = .topology(try reader.readTopologyUpdate())
         default: throw .unknownCode(field: "kind", code: UInt64(code))
         }
         try reader.expectEnd()

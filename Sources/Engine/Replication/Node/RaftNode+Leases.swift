@@ -31,7 +31,10 @@ extension RaftNode: LeaderLink {
     package var leaderTerm: UInt64 { leaseCalls.withLock { $0.term } }
     package var expectsCoordination: Bool { leaseCalls.withLock { $0.expectsCoordination } }
 
-    package func indexAppliedByAll() async -> UInt64 { await status().peers.map { $0.appliedIndex ?? 0 }.min() ?? 0 }
+    /// Readers do not count, because no cluster is ever promoted from their state.
+    package func indexAppliedByAll() async -> UInt64 {
+        await status().peers.filter { $0.profile.role == .member }.map { $0.appliedIndex ?? 0 }.min() ?? 0
+    }
 
     package func ask(_ question: LeaseQuestion) async -> LeaseAnswer? {
         await withCheckedContinuation { (caller: CheckedContinuation<LeaseAnswer?, Never>) in

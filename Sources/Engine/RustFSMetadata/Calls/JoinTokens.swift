@@ -69,7 +69,7 @@ extension ReplicatedMetadataEngine {
             throw MetadataError(.invalidArgument, "the request to join is malformed")
         }
         let join = JoinRequest(
-            tokenHash: secret.hash, cluster: secret.cluster, incarnation: Incarnation(incarnation),
+            tokenHash: secret.hash, incarnation: Incarnation(incarnation),
             address: try Self.checked(address: request.address), site: request.site, zone: request.zone ?? "",
             version: ClusterVersion(request.supportedVersion), node: request.id.map { NodeID($0) })
         guard case .joined(let grant) = try await Self.carryOut(.join(join), replicated, timeout) else {

@@ -1,0 +1,36 @@
+package import Raft
+
+extension LocalNode {
+    package var autopilotStatus: AutopilotStatus {
+        guard topology.plan != nil else { return .off }
+        guard let (status, at) = autopilotReport, core.leader != nil,
+            now.milliseconds(since: at) <= settings.unreachableMilliseconds + settings.autopilot.lookMilliseconds
+        else { return AutopilotStatus(.unknown, reason: "no leader has reported lately") }
+        return status
+    }
+
+    /// The other voters that are ready and not draining, the best leader first.
+    package var successors: [NodeID] {
+        var ranks: [(flaw: Int, site: Int, distance: Int, node: NodeID)] = []
+        for node in core.configuration.voters where node != id && !isDraining(node) {
+            let health = status(of: node, at: now)
+            guard health == .healthy || health == .unhealthy, vitals(of: node)?.isReady != false else { continue }
+            let isFit = health == .healthy && !isMarkedSlow(node) && slowMilliseconds(of: node) == nil
+            let site = topology.profile(of: node).site
+            let distance = site == topology.profile(of: id).site ? 0 : 1
+            ranks.append((isFit ? 0 : 1, topology.plan?.leaderRank(of: site) ?? 0, distance, node))
+        }
+        return ranks.sorted { $0 < $1 }.map { $0.node }
+    }
+
+    /// Refuses an operator's transfer that would only be undone.
+    func objection(toLeader target: NodeID) -> CommandRefusal? {
+        guard target != id, core.configuration.hasVoter(target) else { return nil }
+        if isDraining(target) { return .because(.conflict, "node \(target) is draining") }
+        guard let plan = activePlan else { return nil }
+        if isMarkedSlow(target) { return .because(.conflict, "node \(target) is marked as slow; pause the autopilot first") }
+        let site = topology.profile(of: id).site
+        guard plan.leaderRank(of: topology.profile(of: target).site) > plan.leaderRank(of: site) else { return nil }
+        return .because(.conflict, "the plan prefers a leader in site \(site); change it, or pause the autopilot first")
+    }
+}

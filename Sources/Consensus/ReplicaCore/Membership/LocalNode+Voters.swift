@@ -1,0 +1,68 @@
+import Raft
+
+/// Who may become a member or a voter.
+extension LocalNode {
+    var hasRoomForMember: Bool {
+        core.configuration.members.count < MembershipLimits.listCountMax / 2 && members.count < MembershipLimits.memberCountMax
+    }
+
+    func objection(toVoter node: NodeID) -> CommandRefusal? {
+        if topology.isReader(node) { return .because(.conflict, "node \(node) is a reader, and readers never vote") }
+        guard topology.wasAssigned(node), members.member(node) == nil else { return nil }
+        return .because(.conflict, "the id \(node) belonged to a node that has left; a new node needs a new id")
+    }
+
+    /// Refuses an operator's choice that the autopilot would only undo.
+    func objection(toVoters voters: [NodeID]) -> CommandRefusal? {
+        let counts = Dictionary(grouping: voters) { topology.profile(of: $0).site }.mapValues(\.count)
+        guard let plan = activePlan, plan.voters != counts else { return nil }
+        return .because(.conflict, "these voters do not match the plan; change it, or pause the autopilot first")
+    }
+
+    private func possibleVoters(in site: String) -> [NodeID] { fullMembers.filter { topology.profile(of: $0).site == site } }
+
+    func requireMembers(_ needed: Int, in site: String, to purpose: String) throws(CommandRefusal) {
+        let count = possibleVoters(in: site).count
+        guard count < needed else { return }
+        var text = "cannot \(purpose): site \(site) has \(Phrase.count(count, "member")) that can vote, and needs \(needed)"
+        if count == 0 {
+            let sites = Set(fullMembers.map { topology.profile(of: $0).site }).sorted()
+            text += "; the members are in \(sites.joined(separator: ", "))"
+        }
+        throw .because(.conflict, text)
+    }
+
+    /// As many of the site's members as there are voters now: healthy ones first, and spread over the zones.
+    func chooseVoters(in site: String) throws(CommandRefusal) -> [NodeID] {
+        let current = core.configuration.voters
+        try requireMembers(current.count, in: site, to: "switch")
+        var candidates = possibleVoters(in: site)
+        if current.allSatisfy({ candidates.contains($0) }) { return current }
+        let silent = candidates.filter { !isHeard($0) }
+        candidates.removeAll { silent.contains($0) }
+        var chosen: [NodeID] = []
+        while chosen.count < current.count {
+            let ranks = candidates.map { node -> (Int, Int, Int) in
+                let isFit = status(of: node, at: now) == .healthy && bodyReport(of: node)?.isWhole == true && !isDraining(node)
+                let neighborCount = chosen.count { topology.profile(of: $0) == topology.profile(of: node) }
+                return (current.hasSorted(node) ? 0 : 1, isFit ? 0 : 1, neighborCount)
+            }
+            guard let best = ranks.indices.min(by: { ranks[$0] < ranks[$1] }) else {
+                throw .because(.conflict, "cannot switch: there is no response from \(Phrase.nodes(silent)) in site \(site)")
+            }
+            chosen.append(candidates.remove(at: best))
+        }
+        return chosen.sorted()
+    }
+
+    /// On the leader. A learner that is promoted too early holds up every commit that needs it: the share says that it has nearly
+    /// all, and the gap that the rest is soon there, however long the log. A distant one is judged by its lag in time.
+    func hasLog(_ node: NodeID) -> Bool {
+        guard let progress = core.progress(of: node), progress.isActive, progress.state == .replicate else { return false }
+        let policy = settings.membership
+        let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
+        let needed = core.lastIndex.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
+        let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
+        return isNearlyThere && core.lastIndex - progress.match <= policy.gapCountMax || keepsUp(node)
+    }
+}
