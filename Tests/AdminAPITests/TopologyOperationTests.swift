@@ -96,7 +96,7 @@ struct TopologyOperationTests {
         let during = AutopilotDocument(topology, report, sites: [], at: 999)
         #expect(during.state == .paused && during.pausedUntil == "1970-01-01T00:00:01.000Z" && !during.next.contains("node 2"))
         let after = AutopilotDocument(topology, report, sites: [], at: 1000)
-        #expect(after.state == .active && after.pausedUntil == nil && after.next == "Replace node 2, because it is silent.")
+        #expect(after.state == .active && after.pausedUntil == nil && after.next == "It is silent. Next step: replace node 2.")
     }
 
     @Test("The list of tenants has the gate's default weight, and the most throttled first")

@@ -479,7 +479,7 @@ groups:
           summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
           description: >-
             Other nodes were promoted, and this one no longer serves. Move its clients, and rejoin it.
-            See docs/operations/sites.md
+            See docs/operations/sites.md#superseded-nodes
 
       - alert: MetadataRivalCluster
         expr: max by (job) (rustfs_metadata_rival_clusters{job="rustfs-metadata"}) > 0
@@ -489,4 +489,4 @@ groups:
           summary: "Two sites were promoted"
           description: >-
             Both clusters accept writes, and their data is diverging. Keep one, and rejoin the nodes of the other.
-            See docs/operations/sites.md
+            See docs/operations/sites.md#if-both-sites-were-promoted

@@ -155,7 +155,7 @@ tests:
               summary: Node a belongs to a superseded cluster
               description: >-
                 Other nodes were promoted, and this one no longer serves. Move its clients, and rejoin it.
-                See docs/operations/sites.md
+                See docs/operations/sites.md#superseded-nodes
       - {eval_time: 8m, alertname: MetadataNodeNotReady}
   - name: a learner that is down does not threaten the quorum, unless it had become a voter
     interval: 1m
@@ -216,4 +216,4 @@ tests:
               summary: Two sites were promoted
               description: >-
                 Both clusters accept writes, and their data is diverging. Keep one, and rejoin the nodes of the other.
-                See docs/operations/sites.md
+                See docs/operations/sites.md#if-both-sites-were-promoted

@@ -24,7 +24,8 @@ extension AutopilotDocument {
             next = "No leader has reported the next step yet."
             return
         }
-        next = (report.next.isEmpty ? report.reason : "\(report.next), because \(report.reason)").asSentence
+        next = report.reason.asSentence
+        if !report.next.isEmpty { next += " \(isPaused ? "After the pause" : "Next step"): \(report.next)." }
     }
 }
 

@@ -29,7 +29,7 @@ package struct AutopilotDocument: Codable, Sendable, Equatable {
     }
 
     package var state: State
-    /// What it will do next and why, as a sentence.
+    /// What it will do next and why, in words.
     package var next: String
     package var plan: PlanDocument?
     /// Whether each site has as many living voters as the plan says.
