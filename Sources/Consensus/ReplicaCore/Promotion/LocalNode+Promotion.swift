@@ -33,7 +33,9 @@ extension LocalNode {
     mutating func promoteSurvivor() {
         guard !topology.pendingVoters.isEmpty, !core.hasUnappliedChange, !core.configuration.isJoint else { return }
         guard let ready = topology.pendingVoters.first(where: { isReadyToVote($0) }) else { return }
-        let change = ConfigurationChange([MembershipStep(.addVoter, ready)], context: MemberContext([]).encoded())
+        // A joint change ends only when a quorum of the new voters holds the bodies written since the promotion, too.
+        let change = ConfigurationChange(
+            [MembershipStep(.addVoter, ready)], transition: .jointImplicit, context: MemberContext([]).encoded())
         // A refusal passes, and the next tick tries again.
         _ = try? core.proposeChange(change, isForced: false)
     }

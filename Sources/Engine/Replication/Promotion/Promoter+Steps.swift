@@ -78,6 +78,8 @@ extension Promoter {
 
     func halt(_ reason: StopReason) async {
         _ = await onLoop { node in
+            // A stopped replica writes nothing, so entries that it has just received must be handed to the log first.
+            node.act()
             node.handle(.halt(reason))
             node.act()
         }
