@@ -36,7 +36,7 @@ struct Progress {
                 + "\(total.installCount), rebuilds \(total.rebuildCount), writes \(total.acknowledgedCount), unknown \(total.unknownCount), reads \(total.readCount), "
                 + "states compared \(total.comparisonCount), undecided histories \(total.undecidedCount), turns with several events "
                 + "\(total.sharedTurnCount), messages held until a tick \(total.deferredCount)\(total.bodies)\(total.restores)"
-                + "\(total.upgrades)\(total.controls)\(total.coordination)\(total.outside)"
+                + "\(total.upgrades)\(total.controls)\(total.coordination)\(total.outside)\(total.sites)"
         )
         let counts = Invariant.allCases.map { "\($0.rawValue): \(total.evaluations[$0])" }
         print("evaluations of each invariant: \(counts.joined(separator: ", "))")

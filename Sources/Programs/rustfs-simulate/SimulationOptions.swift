@@ -131,7 +131,7 @@ struct SimulationOptions: ParsableArguments {
                 + "\(statistics.faultCount) restarts \(statistics.restartCount) snapshots installed \(statistics.installCount) writes "
                 + "\(statistics.acknowledgedCount) refused \(statistics.refusedCount) unknown \(statistics.unknownCount) reads "
                 + "\(statistics.readCount)\(statistics.bodies)\(statistics.restores)\(statistics.upgrades)"
-                + "\(statistics.controls)\(statistics.coordination)\(statistics.outside)"
+                + "\(statistics.controls)\(statistics.coordination)\(statistics.outside)\(statistics.sites)"
         )
         guard let violation = result.violation else { return }
         print("FAILED \(violation)")

@@ -140,7 +140,7 @@ extension Simulation {
         guard settings.hasBodies, let checker, !checker.bodies.isForced else { return }
         let members = newestConfiguration?.members ?? []
         let disks = members.compactMap { node($0) }.filter { $0.condition == .serves }
-        for id in checker.bodies.named.keys.sorted() {
+        for id in checker.bodies.named.keys.sorted() where !checker.bodies.lost.contains(id) {
             try ensure(
                 .referencedBodiesStay, disks.contains(where: { $0.bodies[id].map { !$0.isDamaged } ?? false }),
                 "\(circumstance), and no member has body \(id) any more")

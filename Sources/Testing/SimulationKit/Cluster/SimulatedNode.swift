@@ -28,6 +28,8 @@ final class SimulatedNode {
     /// Where the state was founded or installed last; written with the state.
     var installedIndex: LogIndex?
     var hadLog = false
+    /// How far it has come in a promotion; written with its identity.
+    var standing = Standing.ordinary
     /// Something was done to the log that recovery may refuse.
     var isDamaged = false
     /// The store fails its checks.
@@ -39,10 +41,15 @@ final class SimulatedNode {
     /// Times of the disk are multiplied by it.
     var diskSlowness: UInt64 = 1
     var applierSlowness: UInt64 = 1
+    /// Microseconds that each sync of the log takes in addition.
+    var syncDelay: UInt64 = 0
     /// No body is taken.
     var isDiskFull = false
 
     // The rest of the machine.
+    var profile = MemberProfile()
+    /// A notice that its cluster is superseded has reached it, whatever it has made of that.
+    var knowsSuccessor = false
     var clock: NodeClock
     let usualClockRate: UInt64
     /// The newest cluster version that the installed build knows.
@@ -133,6 +140,13 @@ final class NodeProcess {
     let applyLimits: ApplyLimits
     var applyQueue: [Entry] = []
     var isApplying = false
+
+    // In runs with a plan.
+    /// The syncs of the log since its timings were last reported.
+    var syncs: (count: UInt64, microseconds: UInt64) = (0, 0)
+    var timedAt: UInt64 = 0
+    /// Nil unless it leads.
+    var hearing: Hearing?
 
     var peers: [NodeID] = []
     /// Nil in runs without bodies.

@@ -64,13 +64,15 @@ extension Simulation {
         checker?.writing(node.id, count: Int(process.writingNumber - process.durableNumber))
         do throws(LogError) {
             try process.log.write()
-            schedule(.synchronizeLog, on: node, after: diskDelay(node, 60...800))
+            let delay = diskDelay(node, 60...800) + node.syncDelay
+            process.syncs = (process.syncs.count + 1, process.syncs.microseconds + delay)
+            schedule(.synchronizeLog, on: node, after: delay)
         } catch { try logFailed(error, node) }
     }
 
     func synchronizeLog(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
         // Sometimes a synchronization comes late, and is of two writes.
-        if process.appendedNumber > process.writingNumber, diskRandom.chance(1, in: 4) {
+        if process.appendedNumber > process.writingNumber, node.syncDelay == 0, diskRandom.chance(1, in: 4) {
             return try writeLog(node, process)
         }
         do throws(LogError) {

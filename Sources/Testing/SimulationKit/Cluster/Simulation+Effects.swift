@@ -10,6 +10,7 @@ extension Simulation {
         try observe(effects, of: node, process)
         for effect in effects {
             if case .complete = effect { process.callerCount -= 1 }
+            if node.knowsSuccessor { try checkFenced(effect, node) }
             try perform(effect, node, process)
             // A stop in the middle takes the rest with it.
             guard node.process === process else { return }
@@ -22,13 +23,14 @@ extension Simulation {
         _ effects: [ReplicaEffect], of node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
         // What a core did in the turn in which its replica stopped is never handed out.
-        guard !effects.contains(where: { if case .stopped = $0 { true } else { false } }) else { return }
+        if case .stopped = process.replica.local.phase { return }
         let core = process.replica.local.core
         let (configurationCount, version) = (checker?.committed.configurations.count, checker?.reference.version)
         for effect in effects {
             switch effect {
             case .log(.append(let append)), .log(.install(_, let append)):
                 try checker?.appending(append, by: core)
+                if core.role == .leader { try checkSteps(append.entries, by: node, core) }
             case .log(.compact(let mark, let floor)):
                 checker?.compacting(mark, by: node.id)
                 try checker?.keeping(after: floor, on: core)
@@ -38,6 +40,7 @@ extension Simulation {
         try checker?.inspect(core, incarnation: node.incarnation.rawValue, settings: process.settings.raft)
         try checker?.sendingSnapshots(process.replica.snapshotTransferCount, on: node.id, process.settings.snapshots)
         let haveMembersChanged = checker?.committed.configurations.count != configurationCount
+        if haveMembersChanged { try checkAdmissions() }
         if haveMembersChanged { try checkBodiesExist("the members are others") }
         if haveMembersChanged || checker?.reference.version != version { try checkBuilds() }
     }
@@ -77,7 +80,9 @@ extension Simulation {
         case .connect(let contacts): connect(contacts.map(\.node), node, process)
         case .softState(let softState):
             trace.note(.softState(softState), node: node.number, at: now)
+            process.hearing = nil
             if softState.role == .leader {
+                if settings.layout != nil { process.hearing = Hearing(since: node.clockReading(at: now)) }
                 statistics.leaderCount += 1
                 // Changes that follow on a change of leaders are the ones that went wrong elsewhere.
                 if settings.faults.contains(.membership), !isHealing, random.chance(1, in: 3) {
@@ -111,6 +116,7 @@ extension Simulation {
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses a message of node \(sender): \(error)")
         case .malformedForward(let sender):
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
+        case .decision(let decision): noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
             .catchUpAbandoned,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:

@@ -10,14 +10,16 @@ extension Simulation {
     private static let sudden: [FaultClasses] = [
         .resets, .oneWayLoss, .partitions, .kills, .powerLoss, .stopsInsideIO, .crashStorms, .pauses, .wipedDisks, .diskErrors,
         .fullDisks, .diskStalls, .damage, .damagedSnapshots, .clockSteps, .clockFreezes, .membership, .transfers,
-        .forcedSnapshots, .damagedStores,
+        .forcedSnapshots, .damagedStores, .siteCuts, .slowDisks, .deaths,
     ]
 
     func causeFault() throws(InvariantViolation) {
         guard !isHealing else { return }
         faultCount += 1
         var random = SeededRandom(seed: settings.seed &+ UInt64(faultCount) &* 0x9e37_79b9_7f4a_7c15)
-        schedule(.fault, after: UInt64(random.pick([20_000, 60_000, 150_000]) + random.next(below: 50_000)))
+        // The autopilot acts only if a leader lasts for longer than the plan's waits.
+        let spacing: UInt64 = settings.layout == nil ? 1 : 3
+        schedule(.fault, after: spacing * UInt64(random.pick([20_000, 60_000, 150_000]) + random.next(below: 50_000)))
         guard settings.happens(fault: faultCount) else { return }
         let kinds = Self.sudden.filter { settings.faults.contains($0) }
         // Another weather is among them.
@@ -37,12 +39,15 @@ extension Simulation {
         case .kills, .powerLoss:
             try crash(node, losing: kind == .kills ? .kill : .power, reason: kind == .kills ? "killed" : "power loss")
         case .crashStorms: try crashMany(&random)
+        case .siteCuts, .slowDisks, .deaths: try causeSiteFault(kind, node, &random)
         case .pauses: pause(node, &random)
         case .wipedDisks: try wipe(node)
         case .damagedStores: try damageStore(node)
         case .stopsInsideIO, .diskErrors, .fullDisks, .diskStalls, .damage, .damagedSnapshots:
             causeDiskFault(kind, node, &random)
         case .clockSteps where settings.hasControls: setMinorityClock(yearsOff: random.pick([-1, -1, 0, 1, 1]))
+        // Tokens, pauses and marks end by the majority's time.
+        case .clockSteps where settings.layout != nil && node.number > 1: break
         case .clockSteps: node.clock.stepWall(byMilliseconds: Int64(random.next(in: -3_600_000...3_600_000)))
         case .clockFreezes:
             node.clock.setRate(0, at: now)
@@ -139,6 +144,8 @@ extension Simulation {
         guard let newest = newestConfiguration, !newest.isJoint else { return false }
         let isChanging = checker.views.contains { !$0.unappliedChanges.isEmpty }
         guard !isChanging else { return false }
+        // The autopilot leaves two dead voters to the operator, and any spare may be about to vote.
+        if settings.layout != nil, healthyMembers.count < newest.members.count { return false }
         let gone = newest.voters.count { id in
             guard let voter = self.node(id) else { return true }
             return voter === node || voter.condition != .serves || voter.isWiped || voter.isDamaged || hasDamagedBody(voter)
@@ -211,6 +218,7 @@ extension Simulation {
         case .diskSpeed(let number):
             nodes[number - 1].diskSlowness = 1
             nodes[number - 1].applierSlowness = 1
+        case .syncDelay(let number): if !isHealing { nodes[number - 1].syncDelay = 0 }
         case .diskSpace(let number):
             nodes[number - 1].fileSystem.setAvailableByteCount(1 << 40)
             nodes[number - 1].isDiskFull = false

@@ -21,6 +21,7 @@ extension Simulation {
             node.isDiskFull = false
             node.diskSlowness = 1
             node.applierSlowness = 1
+            node.syncDelay = 0
             node.pausedUntil = 0
             restoreClock(node)
             if node.isUp {
@@ -38,6 +39,7 @@ extension Simulation {
         }
         try finishUpgrade()
         try converge()
+        if let layout = settings.layout, hasHealthyQuorum { return try drill(layout) }
         if settings.hasCoordination, hasHealthyQuorum {
             try drainCoordination()
             return try converge()
@@ -208,12 +210,12 @@ extension Simulation {
         try stopClients()
     }
 
-    private func resumeClients() {
+    func resumeClients() {
         workload.isStopping = false
         for client in workload.clients.indices { schedule(.client(client), after: 1_000) }
     }
 
-    private func stopClients() throws(InvariantViolation) {
+    func stopClients() throws(InvariantViolation) {
         workload.isStopping = true
         try converge()
     }
@@ -356,6 +358,7 @@ extension Simulation {
             lines.append("node \(node.number), \(summary(node)):")
             lines += trace.lines(of: node.number).map { "  " + $0 }
         }
+        for successor in sites.successors { lines += ["promoted cluster:"] + successor.report().map { "  " + $0 } }
         return lines + outside.oracle.lines
     }
 }

@@ -20,8 +20,9 @@ extension Simulation {
         let delivery = Delivery(
             from: node.number, to: receiver, epoch: network.epoch(node.number, receiver), isOfHealedNetwork: isHealing,
             envelope: envelope)
-        if let delay = delays.first { schedule(.deliver(delivery), after: delay) }
-        if let delay = delays.second { schedule(.deliver(delivery), after: delay) }
+        let way = distance(node.number, receiver)
+        if let delay = delays.first { schedule(.deliver(delivery), after: way + delay) }
+        if let delay = delays.second { schedule(.deliver(delivery), after: way + delay) }
     }
 
     /// A sender finds out now and then that what it sends does not arrive.
@@ -72,7 +73,7 @@ extension Simulation {
         guard !network.isCut(from: node.number, to: other.number), !network.isCut(from: other.number, to: node.number) else {
             return
         }
-        let delay = UInt64(networkRandom.next(in: 200...2_000))
+        let delay = UInt64(networkRandom.next(in: 200...2_000)) + 2 * distance(node.number, other.number)
         schedule(.replica(.connected(other.id)), on: node, after: delay)
         schedule(.replica(.connected(node.id)), on: other, after: delay)
     }
@@ -88,7 +89,8 @@ extension Simulation {
     func tellLost(_ node: SimulatedNode, _ peer: NodeID) {
         guard let other = self.node(peer), other.isUp, !network.isCut(from: node.number, to: other.number) else { return }
         network.reset(node.number, other.number)
-        schedule(.replica(.connectionLost(node.id)), on: other, after: UInt64(networkRandom.next(in: 100...1_000)))
+        let delay = UInt64(networkRandom.next(in: 100...1_000)) + distance(node.number, other.number)
+        schedule(.replica(.connectionLost(node.id)), on: other, after: delay)
     }
 
     func resetConnection(_ first: SimulatedNode, _ second: SimulatedNode) {

@@ -6,6 +6,8 @@ import ReplicaCore
 struct OperatorState {
     /// Commands without an outcome, and where they were given.
     var waiting: [UInt64: ProcessReference] = [:]
+    /// What is done with their outcomes.
+    var sequels: [UInt64: (CommandOutcome) throws -> Void] = [:]
 }
 
 extension Simulation {
@@ -20,15 +22,23 @@ extension Simulation {
         return best
     }
 
-    func ask(_ command: OperatorCommand, _ node: SimulatedNode) {
+    /// - Parameter isForwarded: the node passes it on to the leader.
+    func ask(
+        _ command: OperatorCommand, _ node: SimulatedNode, isForwarded: Bool = false,
+        then: ((CommandOutcome) throws -> Void)? = nil
+    ) {
         guard node.isUp else { return }
         tokenCount += 1
         operators.waiting[tokenCount] = node.reference
-        schedule(.replica(.command(RequestToken(tokenCount), command)), on: node, after: 0)
+        operators.sequels[tokenCount] = then
+        let (token, deadline) = (RequestToken(tokenCount), node.clockReading(at: now).adding(milliseconds: 1_000))
+        let event: ReplicaEvent = isForwarded ? .ask(token, command, deadline: deadline) : .command(token, command)
+        schedule(.replica(event), on: node, after: 0)
     }
 
     func completedCommand(_ token: RequestToken, _ outcome: CommandOutcome) throws(InvariantViolation) {
         let place = operators.waiting.removeValue(forKey: token.rawValue)
+        if let then = operators.sequels.removeValue(forKey: token.rawValue) { try resume { try then(outcome) } }
         guard case .verified(let comparison) = outcome, let place else { return }
         try checker?.compared(comparison, by: nodes[place.node - 1].id)
         if comparison.rows.allSatisfy({ $0.digest != nil }) { statistics.comparisonCount += 1 }
@@ -84,6 +94,8 @@ extension Simulation {
         }
         guard !hasWaitingCommands else { return }
         guard let gone else { return ask(.verify, leader) }
+        // With a plan, this is the autopilot's job.
+        guard settings.layout == nil else { return }
         if configuration.voters.count > 1, let node = newNode() {
             ask(.replace(gone, with: node.id, address: []), leader)
         } else {

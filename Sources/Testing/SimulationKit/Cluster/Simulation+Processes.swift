@@ -68,7 +68,9 @@ extension Simulation {
         case .removed:
             node.condition = .removed
             try stop(node, losing: .kill, reason: "\(reason)")
-        case .logFailed:
+        // The process stays, and answers the calls of a promotion.
+        case .frozen, .superseded: break
+        case .logFailed, .reopening:
             try crash(node, losing: .kill, reason: "\(reason)")
         case .shutdown, .applyFailed, .installFailed, .diverged:
             throw InvariantViolation(.noInternalError, "node \(node.id) stops: \(reason)")
@@ -78,29 +80,29 @@ extension Simulation {
     // MARK: Starting
 
     func start(_ node: SimulatedNode) throws(InvariantViolation) {
+        // `PromotionDrill` moves it to another cluster first.
+        guard node.standing.stopReason(in: node.cluster) != .reopening else { return }
         let settings = drawReplicaSettings(for: node)
         statistics.restartCount += node.startCount > 0 ? 1 : 0
         node.startCount += 1
         // What the store says first, so that a log is never begun for a state that needs the old one.
         let machine = try loadMachine(node, settings)
         var opened: (log: SegmentedLog, recovered: RecoveredLog)
-        do throws(LogError) { opened = try openLog(node, settings) } catch { return try failedToStart(error, node) }
+        do throws(LogError) { opened = try openLog(node) } catch { return try failedToStart(error, node) }
         try observeRecovery(node, opened.recovered, opened.log)
         if let mark = try repair(node, opened.recovered, machine) {
             do throws(LogError) {
                 try opened.log.append(LogBatch(beginningBehind: mark, after: opened.recovered.hardState))
                 try opened.log.write()
                 try opened.log.synchronize()
-                opened = try openLog(node, settings)
+                opened = try openLog(node)
             } catch { return try failedToStart(error, node) }
             if let checker { checker.repaired(node.id, opened.recovered.hardState, try checker.image(restartedAt: mark)) }
         }
         try launch(node, settings, opened.log, opened.recovered, machine)
     }
 
-    private func openLog(
-        _ node: SimulatedNode, _ settings: ReplicaSettings
-    ) throws(LogError) -> (log: SegmentedLog, recovered: RecoveredLog) {
+    func openLog(_ node: SimulatedNode) throws(LogError) -> (log: SegmentedLog, recovered: RecoveredLog) {
         let identity = LogIdentity(
             clusterID: LogIdentity.ClusterID(high: 1, low: node.incarnation.rawValue), groupID: 0, nodeID: node.id.rawValue)
         return try SegmentedLog.open(
@@ -160,6 +162,9 @@ extension Simulation {
             replica = try Replica(start, settings: settings)
         } catch { throw InvariantViolation(.damageIsNotTruncation, "node \(node.id) cannot start: \(error)") }
         try checker?.started(node.id, replica.local.core)
+        if let reason = node.standing.stopReason(in: node.cluster) {
+            replica.handle(.halt(reason), at: node.clockReading(at: now))
+        }
         if let finding = node.finding { replica.handle(.recalled(finding), at: node.clockReading(at: now)) }
         replica.handle(.wallClock(milliseconds: node.clock.wallMilliseconds(at: now)), at: node.clockReading(at: now))
         let effects = replica.takeEffects()
@@ -221,11 +226,12 @@ extension Simulation {
         }
     }
 
-    func beginHistory(_ genesis: Genesis) throws(InvariantViolation) {
+    /// - Parameter promoted: the first state of a cluster that does not begin empty.
+    func beginHistory(_ genesis: Genesis, from promoted: InMemoryStore.Checkpoint? = nil) throws(InvariantViolation) {
         self.genesis = genesis
         checker = InvariantChecker(
             nodes: nodes.map(\.id),
-            genesis: try ReferenceReplica(genesis: genesis, tally: tally),
+            genesis: try ReferenceReplica(genesis: genesis, from: promoted, tally: tally),
             promotionGapCountMax: Self.promotionGapCountMax, tally: tally)
         if settings.hasControls { checker?.controls = controls.oracle }
         if settings.hasCoordination { checker?.coordination = coordination.oracle }

@@ -21,6 +21,15 @@ extension Simulation {
         settings.membership.gapCountMax = Self.promotionGapCountMax
         settings.snapshots = drawSnapshotSettings(&random)
         settings.version = node.build
+        if let layout = self.settings.layout {
+            settings.profile = node.profile
+            settings.autopilot.lookMilliseconds = 50
+            settings.autopilot.slowMarkMilliseconds = 5_000
+            // An election has to outlast two round trips and a slow sync.
+            (settings.raft.electionTicks, settings.raft.heartbeatTicks) = (layout.sites.count > 1 ? 40 : 20, 5)
+            settings.retryMilliseconds += 100
+            settings.snapshots.chunkRetryMilliseconds = 200
+        }
         if self.settings.hasTinyLimits {
             settings.proposalCountMax = random.next(in: 2...8)
             settings.proposalByteCountMax = 4_096

@@ -23,6 +23,7 @@ extension Simulation {
         }
         for event in events {
             if case .propose = event { process.callerCount += 1 }
+            if process.hearing != nil { hear(event, node, process) }
             if case .tick = event {
                 for envelope in process.deferred.takeAll() {
                     statistics.deferredCount += 1
@@ -30,6 +31,7 @@ extension Simulation {
                 }
                 let wallClock = node.clock.wallMilliseconds(at: now)
                 process.replica.handle(.wallClock(milliseconds: wallClock), at: node.clockReading(at: now))
+                checker?.view(node.id).tick(at: node.clockReading(at: now))
                 try checkTime(of: node, process.replica.local)
             }
             process.replica.handle(event, at: node.clockReading(at: now))

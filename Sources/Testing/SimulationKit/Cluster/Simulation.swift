@@ -44,6 +44,7 @@ package final class Simulation {
     var controls: SimulatedControls
     var coordination: SimulatedCoordination
     var outside: SimulatedOutside
+    var sites: SimulatedSites
     var turnRandom: SeededRandom
     var upgradeRandom: SeededRandom
     var faultCount = 0
@@ -65,6 +66,7 @@ package final class Simulation {
         controls = SimulatedControls(seed: settings.seed, tally: tally)
         coordination = SimulatedCoordination(seed: settings.seed, tally: tally)
         outside = SimulatedOutside(seed: settings.seed, tally: tally)
+        sites = SimulatedSites(seed: settings.seed)
         turnRandom = SeededRandom(seed: settings.seed ^ 0x54_7572_6e73)
         upgradeRandom = SeededRandom(seed: settings.seed ^ 0x5570_6772_6164_6573)
         workload = Workload(clientCount: settings.clientCount, settings: settings, random: random.fork())
@@ -79,23 +81,35 @@ package final class Simulation {
             try heal()
             try checkEnd()
         } catch { violation = error }
+        conclude()
         statistics.virtualMicroseconds = now
+        return SimulationResult(
+            settings: settings, digest: trace.digest, violation: violation, statistics: statistics,
+            lines: violation == nil ? [] : report())
+    }
+
+    private func conclude() {
         statistics.eventCount = trace.eventCount
         statistics.evaluations = tally.counts
         statistics.controlEvents = controls.oracle.events
         statistics.coordinationEvents = coordination.oracle.events
         statistics.outsideEvents = outside.oracle.events
         // Waiting tasks refer to the simulation, and would keep it in memory.
-        (queue, workload.calls) = (EventQueue(), [:])
-        return SimulationResult(
-            settings: settings, digest: trace.digest, violation: violation, statistics: statistics,
-            lines: violation == nil ? [] : report())
+        (queue, workload.calls, operators.sequels) = (EventQueue(), [:], [:])
+        for successor in sites.successors {
+            successor.conclude()
+            statistics.add(successor.statistics)
+            trace.mix(successor.trace.digest)
+        }
     }
 
     // MARK: The beginning
 
     private func begin() throws(InvariantViolation) {
         for _ in 0..<settings.nodeCount { addNode() }
+        for (node, site) in zip(nodes, settings.layout?.founders ?? []) {
+            node.profile = MemberProfile(site: site, zone: node.number % 2 == 0 ? "a" : "b")
+        }
         if !settings.beginsEmpty { try found() }
         for node in nodes {
             // Who has to agree on a beginning is not there at the same time.
@@ -105,6 +119,7 @@ package final class Simulation {
                 try start(node)
             }
         }
+        if let layout = settings.layout { try deploy(layout) }
         drawWeather()
         for client in workload.clients.indices { schedule(.client(client), after: UInt64(random.next(in: 1_000...100_000))) }
         if settings.faults != [] {
@@ -124,7 +139,8 @@ package final class Simulation {
         let number = nodes.count + 1
         var rate = NodeClock.fullRate
         if settings.faults.contains(.drift) { rate = UInt64(random.next(in: 900_000...1_100_000)) }
-        let offsetMax = settings.hasControls ? ControlsOracle.offsetMillisecondsMax : NodeClock.rightOffsetMillisecondsMax
+        let isExact = settings.hasControls || settings.layout != nil
+        let offsetMax = isExact ? ControlsOracle.offsetMillisecondsMax : NodeClock.rightOffsetMillisecondsMax
         let offsets = -offsetMax...offsetMax
         let clock = NodeClock(
             start: UInt64(random.next(in: 0...1_000_000_000)), rate: rate, wallOffset: Int64(random.next(in: offsets)))
@@ -154,7 +170,8 @@ package final class Simulation {
     }
 
     private func runTrouble() throws(InvariantViolation) {
-        while trace.eventCount < settings.eventCount { try runNext() }
+        let end = trace.eventCount + settings.eventCount
+        while trace.eventCount < end { try runNext() }
     }
 
     /// - Returns: false if there is nothing more to come.
@@ -244,6 +261,7 @@ package final class Simulation {
             trace.note(.tick, node: node.number, at: now)
             try feed(.tick, to: node)
             try tickBodies(node)
+            if settings.layout != nil { try reportTimings(node) }
         }
         end(node)
     }

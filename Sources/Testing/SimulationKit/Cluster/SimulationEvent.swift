@@ -60,4 +60,5 @@ enum Repair {
     case clockRate(node: Int)
     case diskSpeed(node: Int)
     case diskSpace(node: Int)
+    case syncDelay(node: Int)
 }

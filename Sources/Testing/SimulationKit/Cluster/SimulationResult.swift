@@ -61,6 +61,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var controlEvents: [ControlEvent: Int] = [:]
     package var coordinationEvents: [CoordinationEvent: Int] = [:]
     package var outsideEvents: [OutsideEvent: Int] = [:]
+    package var siteEvents: [SiteEvent: Int] = [:]
     package var evaluations = InvariantCounts()
 
     package init() {}
@@ -103,6 +104,12 @@ package struct SimulationStatistics: Hashable, Sendable {
         return "; " + OutsideEvent.allCases.map { "\($0.rawValue) \(outsideEvents[$0] ?? 0)" }.joined(separator: ", ")
     }
 
+    /// Of the autopilot, sites and promotions, likewise.
+    package var sites: String {
+        guard !siteEvents.isEmpty else { return "" }
+        return "; " + SiteEvent.allCases.map { "\($0.rawValue) \(siteEvents[$0] ?? 0)" }.joined(separator: ", ")
+    }
+
     package mutating func add(_ other: SimulationStatistics) {
         let counts: [WritableKeyPath<Self, Int>] = [
             \.eventCount, \.committedCount, \.leaderCount, \.faultCount, \.restartCount, \.installCount, \.rebuildCount,
@@ -115,6 +122,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         evaluations.add(other.evaluations)
         coordinationEvents.merge(other.coordinationEvents, uniquingKeysWith: +)
         outsideEvents.merge(other.outsideEvents, uniquingKeysWith: +)
+        siteEvents.merge(other.siteEvents, uniquingKeysWith: +)
         controlEvents.merge(other.controlEvents, uniquingKeysWith: +)
     }
 }

@@ -134,6 +134,7 @@ struct Trace {
             case .timeoutNow: "campaign now"
             case .readIndex(let position): "asks to confirm reads up to \(position)"
             case .readIndexResponse(let position, let index): "reads up to \(position) confirmed at \(index)"
+            case .committed(let index, let term): "entry \(index) of term \(term) is committed"
             case .removed(let index): "you are removed since \(index)"
             }
         return "term \(term), \(detail)"

@@ -9,6 +9,8 @@ struct BodyRecord {
     private var holders: [BodyID: Set<Int>] = [:]
     /// By the newest committed state.
     private(set) var named: [BodyID: UInt64] = [:]
+    /// Named bodies that the founder of a promoted cluster did not have.
+    private(set) var lost: Set<BodyID> = []
     /// Once, and never again.
     private var released: Set<BodyID> = []
     /// Named bodies that have moved back, with the nodes that promised to keep them.
@@ -22,6 +24,12 @@ struct BodyRecord {
     init(tally: InvariantTally) { self.tally = tally }
 
     mutating func stored(_ id: BodyID, on node: Int) { holders[id, default: []].insert(node) }
+
+    /// A promoted cluster begins with these.
+    mutating func inherit(_ bodies: [StoredBody], lost: Set<BodyID>) {
+        for body in bodies { named[body.id] = body.length }
+        self.lost = lost
+    }
 
     /// A node deletes a file of its own accord.
     mutating func deleted(_ id: BodyID, on node: Int) throws(InvariantViolation) {
@@ -101,7 +109,7 @@ struct BodyRecord {
     func changed(to configuration: Configuration, at index: LogIndex) throws(InvariantViolation) {
         guard !isForced else { return }
         let voters = configuration.outgoingVoters.isEmpty ? configuration.voters : configuration.outgoingVoters
-        for id in named.keys.sorted() {
+        for id in named.keys.sorted() where !lost.contains(id) {
             let count = count(of: id, among: voters)
             try ensure(
                 .referencedBodiesStay, count > (voters.count - 1) / 2,

@@ -63,7 +63,7 @@ extension InvariantChecker {
         }
     }
 
-    private func holdsDurably(_ node: NodeID, _ index: LogIndex, _ digest: UInt64) -> Bool {
+    func holdsDurably(_ node: NodeID, _ index: LogIndex, _ digest: UInt64) -> Bool {
         guard Int(node.rawValue) <= views.count else { return false }
         // What a disk acknowledged before it was wiped counts, since it can never vote again; what another disk says does not.
         let durable = view(node).former ?? view(node).durable

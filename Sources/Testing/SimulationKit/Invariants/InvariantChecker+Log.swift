@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 import ReplicaCore
 
@@ -96,7 +97,9 @@ extension InvariantChecker {
             guard Int(step.node.rawValue) <= views.count else { continue }
             // A disk that was wiped a moment ago held what the leader knows of it.
             let learner = self.view(step.node)
-            let gap = committed.last - (learner.former ?? learner.durable).last
+            // Since there are sites, it may lack any number of recent entries.
+            let owed = reference.version >= .sites ? view.agedCommit : committed.last
+            let gap = owed - (learner.former ?? learner.durable).last
             try ensure(
                 .configurationsOverlap, gap <= promotionGapCountMax,
                 "node \(view.id) makes node \(step.node) a voter that lacks \(gap) committed entries")
@@ -104,7 +107,7 @@ extension InvariantChecker {
     }
 
     private mutating func checkMatching(_ entry: Entry, _ view: NodeView) throws(InvariantViolation) {
-        let place = Int(entry.index.rawValue)
+        let place = entry.index - committed.image.base
         while knownDigests.count <= place { knownDigests.append([]) }
         let digest = view.memory.lastDigest
         if let known = knownDigests[place].first(where: { $0.term == entry.term }) {

@@ -15,7 +15,9 @@ extension InvariantChecker {
             try checkAcknowledgement(response, term: term, from: node)
         case .append(let request):
             try checkSize(request, from: node, settings)
-        case .heartbeat, .heartbeatResponse, .vote, .snapshot, .timeoutNow, .readIndex, .readIndexResponse, .removed: break
+        case .heartbeat, .heartbeatResponse, .vote, .snapshot, .timeoutNow, .readIndex, .readIndexResponse, .removed,
+            .committed:
+            break
         }
     }
 
@@ -93,10 +95,12 @@ extension InvariantChecker {
         )
         for node in core.configuration.members where node != core.id {
             guard let progress = core.progress(of: node) else { continue }
+            if core.roundTripTicks[node] != nil { view.distantPeers.insert(node) }
+            let countMax = settings.inflightCountMax + (view.distantPeers.contains(node) ? Inflights.travellingCountMax : 0)
             try ensure(
-                .limitsHold, progress.inflights.count <= settings.inflightCountMax,
+                .limitsHold, progress.inflights.count <= countMax,
                 "node \(core.id) has \(progress.inflights.count) messages on their way to node \(node), at most "
-                    + "\(settings.inflightCountMax) may be")
+                    + "\(countMax) may be")
         }
         // A single proposal may pass the limit on an idle system.
         try tally.ensure(

@@ -20,7 +20,7 @@ struct InvariantChecker {
     // Elections.
     var leaders: [Term: NodeID] = [:]
     var votes: [VoteKey: NodeID] = [:]
-    /// By index: the digest that each term's entry there must have.
+    /// By index, from the genesis on: the digest that each term's entry there must have.
     var knownDigests: [[(term: Term, digest: UInt64)]] = []
 
     /// A learner may lack so many entries, and no more, when it becomes a voter.

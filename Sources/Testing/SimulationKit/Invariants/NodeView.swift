@@ -1,4 +1,5 @@
 import Raft
+import ReplicaCore
 
 /// What an observer knows of one node: what its core says, and what its disk holds.
 final class NodeView {
@@ -12,11 +13,19 @@ final class NodeView {
     // As of the last look at the core.
     var term = Term.zero
     var vote: NodeID?
-    var commit = LogIndex.zero
+    var commit = LogIndex.zero { didSet { highestCommit = max(highestCommit, commit) } }
     var applied = LogIndex.zero
     var snapshot = LogIndex.zero
     var role = Role.follower
     var configuration = Configuration()
+
+    /// In any of its processes.
+    private(set) var highestCommit = LogIndex.zero
+    /// What its process knew as committed more than half a second ago, by its own clock.
+    var agedCommit = LogIndex.zero
+    var agingCommit = (index: LogIndex.zero, since: ClockReading.zero)
+    /// Those that it has ever measured to be far away, and so given a larger window.
+    var distantPeers: Set<NodeID> = []
 
     /// The log as the core handed it to the writer.
     var memory: LogImage
@@ -41,6 +50,12 @@ final class NodeView {
         self.id = id
         memory = LogImage(base: .zero, baseDigest: 0)
         durable = memory
+    }
+
+    func tick(at now: ClockReading) {
+        guard now.milliseconds(since: agingCommit.since) > 600 else { return }
+        agedCommit = agingCommit.index
+        agingCommit = (commit, now)
     }
 
     enum PendingWrite {

@@ -12,11 +12,15 @@ struct ReferenceFeed {
     private let genesis: LogIndex
     private let tally: InvariantTally
     /// The history after each entry, and the changes that the entry made; the genesis is the first.
-    private var steps: [(history: ChangeHistory?, changes: [ListedChange])] = [(nil, [])]
+    private var steps: [(history: ChangeHistory?, changes: [ListedChange])]
     /// Of all records of the current history.
     private var byteCount: UInt64 = 0
 
-    init(genesis: LogIndex, tally: InvariantTally) { (self.genesis, self.tally) = (genesis, tally) }
+    init(genesis: LogIndex, _ snapshot: InMemorySnapshot, tally: InvariantTally) throws(InvariantViolation) {
+        let (history, changes) = try Self.read(snapshot, from: genesis, upTo: genesis)
+        (self.genesis, self.tally) = (genesis, tally)
+        steps = [(history, changes)]
+    }
 
     /// The reference has applied an entry. Whoever follows the feed must now know what became of each object that the entry names.
     ///

@@ -37,18 +37,21 @@ struct ReferenceReplica {
     private(set) var feed: ReferenceFeed
     private let tally: InvariantTally
 
-    init(genesis: Genesis, tally: InvariantTally) throws(InvariantViolation) {
+    init(genesis: Genesis, from promoted: InMemoryStore.Checkpoint?, tally: InvariantTally) throws(InvariantViolation) {
         self.tally = tally
-        feed = ReferenceFeed(genesis: genesis.index, tally: tally)
         self.genesis = genesis
-        store = InMemoryStore(families: KeySchema.families)
+        store = promoted.map { InMemoryStore(checkpoint: $0) } ?? InMemoryStore(families: KeySchema.families)
         do {
             machine = try ReplicatedStateMachine(loading: store.makeSnapshot())
-            let transaction = store.makeTransaction()
-            machine.found(genesis, in: transaction)
-            try store.commit(transaction, durability: .synced)
+            if promoted == nil {
+                let transaction = store.makeTransaction()
+                machine.found(genesis, in: transaction)
+                try store.commit(transaction, durability: .synced)
+            }
         } catch { throw InvariantViolation(.noInternalError, "the genesis cannot be made: \(error)") }
         digests = [machine.digest]
+        version = machine.state.version
+        feed = try ReferenceFeed(genesis: genesis.index, store.makeSnapshot(), tally: tally)
     }
 
     func digest(at index: LogIndex) -> StateDigest? {

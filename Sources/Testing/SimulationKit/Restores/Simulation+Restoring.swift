@@ -245,16 +245,19 @@ extension Simulation {
 
     // MARK: The history
 
-    /// For each key a restore is one write: of the value in the file, or of nothing.
     private func record(_ call: RestoreCall, isKnown: Bool) {
+        recordRestore(of: call.restore.backup.values, invoked: call.invoked, isKnown: isKnown)
+    }
+
+    /// For each key a restore is one write: of the value in the file, or of nothing.
+    func recordRestore(of values: [KeyedHistory.Object: UInt64], invoked: UInt64, isKnown: Bool) {
         // No client's.
         let client = -1
-        let values = call.restore.backup.values
         for bucket in Workload.buckets {
             for key in Workload.keys(of: bucket) {
                 let object = KeyedHistory.Object(bucket: bucket, key: key)
                 let operation = HistoryOperation<RegisterModel>(
-                    client: client, call: .restore(values[object]), invoked: call.invoked, reply: isKnown ? .done : nil, at: now
+                    client: client, call: .restore(values[object]), invoked: invoked, reply: isKnown ? .done : nil, at: now
                 )
                 workload.objects.add(operation, on: object)
             }
@@ -264,6 +267,6 @@ extension Simulation {
         }
         workload.small.append(
             HistoryOperation(
-                client: client, call: .restore(small), invoked: call.invoked, reply: isKnown ? .done : nil, at: now))
+                client: client, call: .restore(small), invoked: invoked, reply: isKnown ? .done : nil, at: now))
     }
 }

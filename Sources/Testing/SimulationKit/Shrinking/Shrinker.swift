@@ -28,7 +28,8 @@ package struct Shrinker {
             for kind in FaultClasses.all where best.settings.faults.contains(kind.faults) {
                 isSmaller = attempt { $0.faults.remove(kind.faults) } || isSmaller
             }
-            for count in 1..<max(best.settings.nodeCount, 2) where count < best.settings.nodeCount {
+            for count in 1..<max(best.settings.nodeCount, 2)
+            where count < best.settings.nodeCount && best.settings.layout == nil {
                 isSmaller = attempt { $0.nodeCount = count } || isSmaller
             }
             for count in 0..<max(best.settings.clientCount, 1) where count < best.settings.clientCount {
@@ -40,6 +41,7 @@ package struct Shrinker {
             if best.settings.hasControls { isSmaller = attempt { $0.hasControls = false } || isSmaller }
             if best.settings.hasOutside { isSmaller = attempt { $0.hasOutside = false } || isSmaller }
             if best.settings.hasCoordination { isSmaller = attempt { $0.hasCoordination = false } || isSmaller }
+            if best.settings.hasPromotion { isSmaller = attempt { $0.hasPromotion = false } || isSmaller }
             if best.settings.hasSharedTurns { isSmaller = attempt { $0.hasSharedTurns = false } || isSmaller }
             if best.settings.oldVersion != nil { isSmaller = attempt { $0.oldVersion = nil } || isSmaller }
             isSmaller = dropLaterFaults() || isSmaller

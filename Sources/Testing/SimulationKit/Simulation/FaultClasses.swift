@@ -56,6 +56,16 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
     /// Operators keep snapshot files, and put the state of one in the place of the cluster's.
     package static let restores = FaultClasses(rawValue: 1 << 28)
 
+    // Only in runs with a plan.
+    package static let siteCuts = FaultClasses(rawValue: 1 << 30)
+    /// Syncs take long enough for the autopilot to notice, and not so long that the disk counts as stalled.
+    package static let slowDisks = FaultClasses(rawValue: 1 << 31)
+    /// A machine never comes back.
+    package static let deaths = FaultClasses(rawValue: 1 << 32)
+    static let withPlan: FaultClasses = [.siteCuts, .slowDisks, .deaths]
+    /// With a plan the leader chooses ids and voters, and the drills need steady clocks and no damage that is still to be found.
+    static let withoutPlan: FaultClasses = [.membership, .restores, .damage, .damagedStores, .drift, .clockFreezes]
+
     package static let all: [(name: String, faults: FaultClasses)] = [
         ("loss", .loss), ("duplication", .duplication), ("reordering", .reordering), ("lateness", .lateness),
         ("resets", .resets), ("one-way-loss", .oneWayLoss), ("partitions", .partitions), ("kills", .kills),
@@ -66,7 +76,7 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
         ("clock-freezes", .clockFreezes), ("membership", .membership), ("transfers", .transfers),
         ("forced-snapshots", .forcedSnapshots), ("oversized-proposals", .oversizedProposals),
         ("slow-streams", .slowStreams), ("damaged-bodies", .damagedBodies), ("restores", .restores),
-        ("damaged-stores", .damagedStores),
+        ("damaged-stores", .damagedStores), ("site-cuts", .siteCuts), ("slow-disks", .slowDisks), ("deaths", .deaths),
     ]
 
     package static let everything = FaultClasses(all.map(\.faults))

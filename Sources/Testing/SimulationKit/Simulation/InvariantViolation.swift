@@ -54,6 +54,16 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case recordsPrecedeKeys = 51
     case movesLoseNothing = 52
     case onlyNamedKeysStay = 53
+    case switchesLoseNothing = 54
+    case promotionsKeepWrites = 55
+    case lossesAreReported = 56
+    case supersededNodesStop = 57
+    case slowLeadersMoveOnce = 58
+    case sharesAreKept = 59
+    case votersNeverFall = 60
+    case shortOutagesChangeNothing = 61
+    case planIsReached = 62
+    case tokensLimitJoining = 63
 
     package var title: String {
         switch self {
@@ -113,6 +123,17 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .recordsPrecedeKeys: "a copy's record is committed before any of its keys is put"
         case .movesLoseNothing: "a body that moves back is on a quorum before its copy is released, and stays there"
         case .onlyNamedKeysStay: "a healed cluster finishes its moves, and without claims keeps only the segments that it names"
+        case .switchesLoseNothing: "a switch leaves all votes in the new site, and all committed entries on a quorum there"
+        case .promotionsKeepWrites:
+            "a promotion keeps what a survivor knew as committed, and all writes if survivors meet every quorum"
+        case .lossesAreReported: "every object that a promotion leaves unreadable is reported"
+        case .supersededNodesStop: "a superseded node learns so, and never serves again"
+        case .slowLeadersMoveOnce: "equally slow nodes cause no transfer, and one slow leader exactly one"
+        case .sharesAreKept: "a tenant within its share is never delayed or refused by the gate"
+        case .votersNeverFall: "no step lowers the number of voters, or gives a vote to a dead node"
+        case .shortOutagesChangeNothing: "no node is replaced or reaped before the plan's wait, and no silent site is reaped"
+        case .planIsReached: "with one dead voter and a healthy spare, the plan is reached"
+        case .tokensLimitJoining: "a disk joins once, and only as a valid token allows; a reader never votes"
         }
     }
 }

@@ -15,7 +15,9 @@ struct Network {
 
     /// Nodes that were ever there.
     static var nodeCountMax: Int { 16 }
-    static var stride: Int { nodeCountMax + 1 }
+    /// The same in runs with a plan, where readers come and go.
+    static var idMax: Int { 64 }
+    static var stride: Int { idMax + 1 }
 
     var weather = Weather()
     /// How many cuts there are in each direction, by sender and receiver.

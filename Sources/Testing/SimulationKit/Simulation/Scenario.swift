@@ -21,11 +21,18 @@ package struct Scenario: Sendable {
     package var coordinationPercent = 0
     /// In so many percent of the seeds with large bodies or restores, but no lifecycle rules or leases, there are outside stores.
     package var outsidePercent = 0
+    /// The layouts that seeds with a plan take in turn.
+    package var layouts: [Layout] = []
+    /// One in so many seeds has a plan, if there are layouts.
+    package var planPeriod: UInt64 = 1
+    /// One in so many of those ends with a promotion; nil: none.
+    package var promotionPeriod: UInt64?
 
     package static let all: [Scenario] = [
         Scenario(
             name: "default", summary: "anything, a different mix for each seed", faults: .everything, bodyPercent: 25,
-            restorePercent: 25, upgradePercent: 20, controlPercent: 25, coordinationPercent: 25, outsidePercent: 40),
+            restorePercent: 25, upgradePercent: 20, controlPercent: 25, coordinationPercent: 25, outsidePercent: 40,
+            layouts: Layout.allCases, planPeriod: 16, promotionPeriod: 3),
         Scenario(name: "no-faults", summary: "a healthy cluster", faults: [], usesAll: true),
         Scenario(
             name: "network", summary: "messages are lost, repeated, late and out of order",
@@ -117,6 +124,18 @@ package struct Scenario: Sendable {
                 .forcedSnapshots, .clockSteps,
             ],
             nodeCounts: 3...5, bodyPercent: 50, restorePercent: 100, outsidePercent: 100),
+        Scenario(
+            name: "autopilot", summary: "spares replace dead voters, readers come and go, and slow leaders step aside",
+            faults: [.deaths, .slowDisks, .wipedDisks, .kills, .pauses, .partitions, .oneWayLoss, .lateness, .clockSteps],
+            usesAll: true, layouts: [.threeVoters, .fiveVoters]),
+        Scenario(
+            name: "sites", summary: "sites 80 ms apart are cut off, and the voters switch between them",
+            faults: [.siteCuts, .deaths, .slowDisks, .kills, .powerLoss, .transfers, .forcedSnapshots, .loss, .lateness],
+            usesAll: true, layouts: [.twoSites, .standby, .threeSites]),
+        Scenario(
+            name: "promotion", summary: "survivors found a new cluster while they crash, and the old nodes stop and rejoin",
+            faults: [.siteCuts, .kills, .powerLoss, .transfers, .forcedSnapshots], usesAll: true, layouts: Layout.allCases,
+            promotionPeriod: 1),
     ]
 
     package static let standard = all[0]

@@ -32,6 +32,10 @@ package struct SimulationSettings: Hashable, Sendable {
     package var hasSharedTurns: Bool
     /// The cluster version of the build that the nodes have before a rolling upgrade; nil: they have the newest from the start.
     package var oldVersion: UInt32?
+    /// Nil: the cluster has no plan, no sites and no tokens.
+    package var layout: Layout?
+    /// A run with a layout ends with the loss of its quorum.
+    package var hasPromotion = false
 
     /// What a seed draws in a scenario.
     package init(seed: UInt64, scenario: Scenario = .standard, eventCount: Int = eventCountStandard) {
@@ -69,6 +73,24 @@ package struct SimulationSettings: Hashable, Sendable {
         if !hasBodies, restores.chance(scenario.restorePercent, in: 100) { self.faults.insert(.restores) }
         hasOutside =
             (hasBodies || hasRestores) && !hasControls && !hasCoordination && bodies.chance(scenario.outsidePercent, in: 100)
+        guard !scenario.layouts.isEmpty, seed % scenario.planPeriod == 0 else {
+            self.faults.subtract(.withPlan)
+            return
+        }
+        // In turn and not by chance, so that the few such seeds among a hundred cover everything. The periods have no common factor.
+        let turn = seed / scenario.planPeriod
+        layout = scenario.layouts[Int(turn % UInt64(scenario.layouts.count))]
+        hasPromotion = scenario.promotionPeriod.map { turn % $0 == 0 } ?? false
+        hasBodies = turn % 7 >= 3
+        fitLayout()
+    }
+
+    /// Leaves out what is not simulated together with a plan.
+    private mutating func fitLayout() {
+        guard let layout else { return }
+        (nodeCount, beginsEmpty, oldVersion) = (layout.founders.count, false, nil)
+        (hasControls, hasCoordination, hasOutside) = (false, false, false)
+        faults.subtract(.withoutPlan)
     }
 
     /// Operators restore snapshot files. Not in runs with bodies, whose keeper knows nothing of it here.
@@ -105,6 +127,7 @@ extension SimulationSettings {
         lines.append("outside \(hasOutside)")
         lines.append("shared-turns \(hasSharedTurns)")
         if let oldVersion { lines.append("upgrade-from \(oldVersion)") }
+        if let layout { lines += ["layout \(layout.rawValue)", "promotion \(hasPromotion)"] }
         return lines.joined(separator: "\n") + "\n"
     }
 
@@ -132,6 +155,8 @@ extension SimulationSettings {
                 settings?.hasOutside = false
                 settings?.hasSharedTurns = false
                 settings?.oldVersion = nil
+                settings?.layout = nil
+                settings?.hasPromotion = false
                 continue
             }
             if let reason = settings?.take(String(name), words.map(String.init)) {
@@ -140,6 +165,7 @@ extension SimulationSettings {
         }
         guard let settings else { throw ParsingError(line: 1, reason: "there is no seed") }
         self = settings
+        fitLayout()
     }
 
     /// - Returns: what is wrong.
@@ -150,7 +176,7 @@ extension SimulationSettings {
         let switches: [String: WritableKeyPath<Self, Bool>] = [
             "tiny-limits": \.hasTinyLimits, "begins-empty": \.beginsEmpty, "bodies": \.hasBodies,
             "shared-turns": \.hasSharedTurns, "controls": \.hasControls, "coordination": \.hasCoordination,
-            "outside": \.hasOutside,
+            "outside": \.hasOutside, "promotion": \.hasPromotion,
         ]
         switch name {
         case "scenario":
@@ -177,6 +203,9 @@ extension SimulationSettings {
         case "skipped":
             skippedFaults = words.compactMap { Int($0) }
             guard skippedFaults.count == words.count else { return "numbers of faults" }
+        case "layout":
+            layout = words.count == 1 ? Layout(rawValue: words[0]) : nil
+            if layout == nil { return "the layouts are " + Layout.allCases.map(\.rawValue).sorted().joined(separator: ", ") }
         case "upgrade-from":
             guard let version = number(Self.oldVersions) else { return "a cluster version below the newest" }
             oldVersion = UInt32(version)

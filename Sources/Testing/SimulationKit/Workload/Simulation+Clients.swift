@@ -154,9 +154,10 @@ extension Simulation {
 
     func clientIsFree(_ client: Int) {
         workload.clients[client] = .idle
-        // Leases and moves need seconds to pass, so fewer of a run's events go to these clients.
+        // Leases, moves and plans need seconds to pass, so fewer of a run's events go to these clients.
         let isSlow = settings.hasCoordination || settings.hasOutside && !isHealing
-        scheduleTurn(client, isSlow && workload.isSetUp ? 400_000 : 30_000)
+        let delayMax = isSlow ? 400_000 : settings.layout == nil ? 30_000 : 200_000
+        scheduleTurn(client, workload.isSetUp ? delayMax : 30_000)
     }
 
     func completed(

@@ -1,0 +1,128 @@
+import Raft
+import ReplicaCore
+
+/// Which answers the network has delivered to a leader in its term, by that leader's clock. It knows nothing of the replica's own
+/// bookkeeping, which takes more kinds of messages as signs of life, and so can only find shorter silences.
+struct Hearing {
+    let since: ClockReading
+    private var peers: [NodeID: (last: ClockReading, longestMilliseconds: UInt64)] = [:]
+
+    init(since: ClockReading) { self.since = since }
+
+    mutating func answered(_ peer: NodeID, at now: ClockReading) { peers[peer] = (now, longestSilence(of: peer, at: now)) }
+
+    func silence(of peer: NodeID, at now: ClockReading) -> UInt64 { now.milliseconds(since: peers[peer]?.last ?? since) }
+
+    /// A node may come back between the decision and the proposal, so an earlier silence counts too.
+    func longestSilence(of peer: NodeID, at now: ClockReading) -> UInt64 {
+        max(peers[peer]?.longestMilliseconds ?? 0, silence(of: peer, at: now))
+    }
+}
+
+/// Invariants 54, 57, 60, 61 and 63. Sites and roles are those of the machines, not those that the topology records.
+extension Simulation {
+    /// Longer than the replica takes to call a node unreachable, even if it is paused meanwhile.
+    private static let deadMilliseconds: UInt64 = 2_000
+
+    func hear(_ event: ReplicaEvent, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard case .received(let envelope) = event, case .raft(let term, .heartbeatResponse) = envelope.message,
+            term == checker?.view(node.id).term
+        else { return }
+        process.hearing?.answered(envelope.from.node, at: node.clockReading(at: now))
+    }
+
+    /// A leader appends these entries.
+    func checkSteps(_ entries: [Entry], by leader: SimulatedNode, _ core: RaftCore) throws(InvariantViolation) {
+        guard let plan = settings.layout?.plan, let hearing = leader.process?.hearing else { return }
+        let (before, clock) = (core.configuration, leader.clockReading(at: now))
+        func profile(_ id: NodeID) -> MemberProfile { node(id)?.profile ?? MemberProfile() }
+        func requireSilence(of id: NodeID, _ needed: UInt64, _ verb: String) throws(InvariantViolation) {
+            let silence = id == leader.id ? 0 : hearing.longestSilence(of: id, at: clock)
+            try tally.ensure(
+                .shortOutagesChangeNothing, silence >= needed,
+                "node \(leader.id) \(verb) node \(id), which was silent for at most \(silence) ms of its term, not \(needed)")
+        }
+        for entry in entries where entry.type == .configurationChange && entry.term == core.term {
+            guard let after = before.changed(by: entry) else { continue }
+            for id in before.members where !after.members.contains(id) {
+                try ensure(
+                    .votersNeverFall, !before.hasVoter(id), "node \(leader.id) removes voter \(id), which should be a spare")
+                note(sites.leavers.contains(id) ? .left : .reaped)
+                if sites.leavers.contains(id) { continue }
+                try requireSilence(of: id, profile(id).role == .reader ? plan.reapReadersAfter : plan.reapAfter, "reaps")
+            }
+            guard after.voters != before.voters else { continue }
+            try tally.ensure(
+                .votersNeverFall, after.voters.count >= before.voters.count,
+                "node \(leader.id) goes from the voters \(before.voters) to \(after.voters)")
+            for id in after.voters where !before.voters.contains(id) {
+                try ensure(.tokensLimitJoining, profile(id).role == .member, "node \(leader.id) gives reader \(id) a vote")
+                let silence = hearing.silence(of: id, at: clock)
+                try ensure(
+                    .votersNeverFall, silence < Self.deadMilliseconds,
+                    "node \(leader.id) gives a vote to node \(id), which has been silent for \(silence) ms")
+            }
+            // Only a switch takes all votes from a site.
+            let remaining = after.voters.map { profile($0).site }
+            for id in before.voters where !after.voters.contains(id) {
+                guard settings.layout != .standby || remaining.contains(profile(id).site) else { continue }
+                try requireSilence(of: id, plan.replaceAfter, "replaces")
+                note(.replaced)
+            }
+        }
+    }
+
+    /// A change of members is committed. Each new id gets its machine, which counts as lost until it is told of the id.
+    func checkAdmissions() throws(InvariantViolation) {
+        guard settings.layout != nil, let state = checker?.reference.state else { return }
+        let members = state.members.filter { state.configuration.members.contains($0.node) }
+        for member in members where node(member.node) == nil {
+            let (id, disk) = (member.node, member.identity.incarnation)
+            guard let profile = sites.invited[disk], profile == state.topology.profile(of: id) else {
+                throw InvariantViolation(.tokensLimitJoining, "node \(id) joins without a token for its role and site")
+            }
+            let idCount = members.count { $0.identity.incarnation == disk }
+            try tally.ensure(.tokensLimitJoining, idCount == 1, "the disk of node \(id) is a member \(idCount) times")
+            try ensure(.tokensLimitJoining, Int(id.rawValue) == nodes.count + 1, "id \(id) follows id \(nodes.count)")
+            let machine = addNode()
+            (machine.incarnation, machine.profile, machine.condition) = (disk, profile, .lost)
+        }
+        let readerCount = members.count { node($0.node)?.profile.role == .reader }
+        try ensure(
+            .tokensLimitJoining, readerCount <= SimulatedSites.readerCountMax,
+            "\(readerCount) readers have joined with one token")
+    }
+
+    /// A switch is reported as done.
+    ///
+    /// - Parameter since: what was committed when it was asked for.
+    func checkSwitch(to site: String, since: LogIndex) throws(InvariantViolation) {
+        guard let checker else { return }
+        let later = checker.committed.configurations.filter { $0.since > since }.map { $0.configuration }
+        let reached = ([checker.committed.configuration(at: since)] + later).last { configuration in
+            !configuration.isJoint && configuration.voters.allSatisfy { node($0)?.profile.site == site }
+        }
+        guard let voters = reached?.voters else {
+            throw InvariantViolation(.switchesLoseNothing, "the switch to \(site) is called done, and other sites still vote")
+        }
+        let holders = voters.filter { checker.holdsDurably($0, since, checker.committed.digest(at: since) ?? 0) }
+        try tally.ensure(
+            .switchesLoseNothing, holders.count > voters.count / 2,
+            "after the switch to \(site), only \(holders) of the voters \(voters) have entry \(since)")
+        note(.switched)
+    }
+
+    /// An effect of a node that has been told of its cluster's successor.
+    func checkFenced(_ effect: ReplicaEffect, _ node: SimulatedNode) throws(InvariantViolation) {
+        let isServing: Bool
+        switch effect {
+        case .complete(_, .refused): isServing = false
+        case .complete, .send: isServing = true
+        // The server refuses eventual reads before they reach the replica.
+        case .completeRead(let token, .ready): isServing = workload.calls[token.rawValue]?.read?.consistency != .eventual
+        default: return
+        }
+        try tally.ensure(
+            .supersededNodesStop, !isServing, "node \(node.id) knows that it is superseded, and goes on: \(effect)")
+    }
+}

@@ -1,0 +1,130 @@
+import KeyValueStore
+import Raft
+import ReplicaCore
+
+/// What `Promoter` and `PromotionOpening` do in the server.
+extension PromotionDrill {
+    // MARK: Calls
+
+    func report(of id: NodeID) -> MemberReport? {
+        let (node, home) = machine(id)
+        return node.process.map { MemberReport($0.replica.local, standing: node.standing, at: node.clockReading(at: home.now)) }
+    }
+
+    func survey(_ members: [Member], from id: NodeID) -> [MemberReport] {
+        members.filter { $0.node != id && !old.network.isCut(from: Int(id.rawValue), to: Int($0.node.rawValue)) }
+            .compactMap { report(of: $0.node) }
+    }
+
+    func perform(_ step: PromotionCall.Step, on id: NodeID, _ pledge: [Member]) throws(InvariantViolation) {
+        guard let own = report(of: id), let cluster = own.cluster, own.leader == nil,
+            own.standing.mayFreeze(with: pledge.map(\.node), in: cluster)
+        else { return }
+        switch (step, own.standing) {
+        case (.freeze, .frozen(_, let end)): try record(.frozen(survivors: pledge, end: end), on: id)
+        case (.freeze, _): try freeze(id, with: pledge)
+        case (.found, .frozen(_, let end)):
+            let succession = Succession(
+                predecessor: cluster, successor: ClusterID(random.next() | 1), fork: end,
+                committed: min(own.applied, end.index), founder: id, survivors: pledge)
+            try record(.founding(succession), on: id)
+        case (.recall, .following(let departure)): try record(.returning(departure, survivors: pledge), on: id)
+        default: break
+        }
+    }
+
+    private func freeze(_ id: NodeID, with pledge: [Member]) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        try halt(id, .frozen)
+        try advance(.promotionsKeepWrites, for: "the log of node \(id)") { (node.process?.pipeline.waitingCount ?? 0) == 0 }
+        try perhapsCrash(id)
+        guard let end = report(of: id)?.end else { return }
+        try home.resume { try node.store.flush() }
+        try record(.frozen(survivors: pledge, end: end), on: id)
+    }
+
+    private func record(_ standing: Standing, on id: NodeID) throws(InvariantViolation) {
+        let node = machine(id).node
+        node.standing = standing
+        try perhapsCrash(id)
+        try halt(id, standing.stopReason(in: node.cluster) ?? .reopening)
+    }
+
+    private func halt(_ id: NodeID, _ reason: StopReason) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        if let process = node.process { try home.takeTurn(node, process) }
+        try home.feed(.halt(reason), to: node)
+        if let process = node.process { try home.takeTurn(node, process) }
+    }
+
+    private func perhapsCrash(_ id: NodeID) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        guard node.isUp, random.chance(1, in: 3) else { return }
+        try home.crash(node, losing: .power, reason: "power loss in a promotion")
+        old.note(.interrupted)
+    }
+
+    // MARK: Notices
+
+    func exchangeNotices(_ id: NodeID) throws(InvariantViolation) {
+        guard let own = report(of: id) else { return }
+        let node = machine(id).node
+        switch own.standing {
+        case .frozen:
+            let others = survey(own.members, from: id)
+            try heed(others.flatMap(\.successions), on: id)
+            if node.standing == own.standing, own.mayThaw(among: others) { try record(.ordinary, on: id) }
+        case .following where own.hasState:
+            node.standing = .ordinary
+            try perhapsCrash(id)
+        default:
+            for other in survey(node.process?.replica.local.formerMembers ?? [], from: id) {
+                try heed(own.successions, on: other.node)
+            }
+        }
+    }
+
+    private func heed(_ notices: [Succession], on id: NodeID) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        for notice in notices {
+            if let next = node.standing.reaction(to: notice, as: node.identity, in: node.cluster, start: node.startCount) {
+                try record(next, on: id)
+            }
+            if home === old, !survivors.contains(id) { node.knowsSuccessor = true }
+        }
+    }
+
+    // MARK: Starts
+
+    /// Does what the standing of a stopped node asks for.
+    func reopen(_ id: NodeID) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        guard !node.isUp, node.condition == .serves, node.standing.stopReason(in: node.cluster) == .reopening else { return }
+        switch node.standing {
+        case .founding(let succession): try home.resume { try refound(node, succession) }
+        case .following(let departure):
+            let founder = machine(departure.succession.founder)
+            move(node, to: founder.home, as: node.standing)
+            guard exchange(&losesFounder, with: false) else { return try perhapsCrash(founder.node.id) }
+            try founder.home.retire(founder.node, as: .lost, reason: "the founder dies")
+            survivors.removeAll { $0 == founder.node.id }
+        case .returning(let departure, let pledge):
+            // Its state and log are still there, as it has set them aside.
+            move(node, to: old, as: .frozen(survivors: pledge, end: departure.end ?? LogEnd(term: .zero, index: .zero)))
+            old.note(.recalled)
+        case .ordinary, .frozen, .superseded: break
+        }
+    }
+
+    /// The machine starts in that cluster, with its identity and its bodies.
+    func move(_ node: SimulatedNode, to cluster: Simulation, as standing: Standing) {
+        let next = cluster.nodes[node.number - 1]
+        (node.condition, next.condition, next.standing) = (.removed, .serves, standing)
+        (next.incarnation, next.startCount) = (node.incarnation, node.startCount)
+        (next.bodies, next.bodyStartCount) = (node.bodies, node.bodyStartCount)
+        (next.cluster, next.joined) = (cluster.genesis?.cluster, cluster.genesis?.cluster)
+        for id in next.bodies.keys { cluster.checker?.bodies.stored(id, on: next.number) }
+        homes[node.number - 1] = cluster
+        cluster.scheduleRestart(next)
+    }
+}

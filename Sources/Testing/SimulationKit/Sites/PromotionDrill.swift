@@ -1,0 +1,181 @@
+import Raft
+import ReplicaCore
+
+/// A disaster, a promotion with crashes, and the return of the old nodes.
+///
+/// A promotion forks the history, and the old cluster may still be taking writes. So each cluster is a `Simulation` of its own with all
+/// of its checks. They advance together, and machines move between them. Only the calls of a promotion pass from one to another, since
+/// the transport refuses all else.
+final class PromotionDrill {
+    /// A node, and the cluster that its directories belong to now.
+    typealias Machine = (node: SimulatedNode, home: Simulation)
+
+    let old: Simulation
+    private let layout: Layout
+    var random: SeededRandom
+    /// By node, from 1 on.
+    var homes: [Simulation]
+    var survivors: [NodeID] = []
+    /// The next founder dies for good when the first survivor has set its metadata aside.
+    var losesFounder = false
+    /// The operator was told that no acknowledged write would be lost.
+    var wasCalledLossless = false
+
+    init(_ old: Simulation, _ layout: Layout) {
+        (self.old, self.layout) = (old, layout)
+        random = old.sites.random.fork()
+        homes = Array(repeating: old, count: Network.idMax)
+    }
+
+    func machine(_ id: NodeID) -> Machine {
+        let place = Int(id.rawValue) - 1
+        return (homes[place].nodes[place], homes[place])
+    }
+
+    func run() throws(InvariantViolation) {
+        old.sites.isStaffed = false
+        try old.stopClients()
+        old.resumeClients()
+        let saved = drawSurvivors()
+        survivors = saved.map(\.id).sorted()
+        let lost = old.healthyMembers.filter { !survivors.contains($0.id) }
+        try ensure(.supersededNodesStop, (try? decide(on: survivors[0])) == nil, "a cluster with a leader may be promoted")
+        if random.chance(1, in: 4) { try giveUp(saved) }
+
+        let cut = try strike(saved, lost)
+        losesFounder = saved.count > 1 && random.chance(1, in: 3)
+        let succession = try promote()
+        let successor = machine(succession.founder).home
+        try advance(.promotionsKeepWrites, for: "all survivors to vote") { successor.voters.map(\.id) == survivors }
+
+        old.network.mend(cut)
+        try fence(lost)
+        for node in old.nodes { try old.retire(node, as: .removed, reason: "its cluster is over") }
+        for node in lost where node.profile.role == .member { try rejoin(node, successor, succession) }
+        if layout == .standby { try successor.switchSites() }
+        try successor.stopClients()
+        for cluster in old.sites.successors { try cluster.checkEnd() }
+    }
+
+    /// Lets a moment pass in all clusters.
+    func advance() throws(InvariantViolation) {
+        for cluster in [old] + old.sites.successors { try cluster.run(for: 20_000) }
+        for id in old.nodes.map(\.id) where random.chance(1, in: 3) {
+            try reopen(id)
+            try exchangeNotices(id)
+        }
+    }
+
+    func advance(_ invariant: Invariant, for what: String, until isDone: () -> Bool) throws(InvariantViolation) {
+        let deadline = old.now + Simulation.patienceMicroseconds
+        while !isDone() {
+            try ensure(invariant, old.now < deadline, "waited in vain for \(what)")
+            try advance()
+        }
+    }
+
+    // MARK: The disaster
+
+    private func drawSurvivors() -> [SimulatedNode] {
+        if layout.sites.count > 1 { return old.drawMinoritySite(layout) }
+        let majority = old.voters.shuffled(using: &random).prefix(old.voters.count / 2 + 1).map(\.id)
+        return old.fullMembers.filter { !majority.contains($0.id) }
+    }
+
+    /// The survivors lose the others one by one, so their logs differ. The others go on without them, or lose their power.
+    private func strike(_ saved: [SimulatedNode], _ lost: [SimulatedNode]) throws(InvariantViolation) -> [Link] {
+        for node in saved { node.isDiskFull = random.chance(2, in: 3) }
+        try old.run(for: 1_000_000)
+        old.noteFault("only \(survivors) survive")
+        var cut: [Link] = []
+        for node in saved.shuffled(using: &random) {
+            if let leader = old.leader() { old.burst(on: leader, count: 2) }
+            try old.run(for: UInt64(random.next(in: 0...100_000)))
+            let links = Link.between([node.number], lost.map(\.number))
+            old.network.cut(links)
+            cut += links
+        }
+        for node in saved { node.isDiskFull = false }
+        if random.chance(1, in: 2) { for node in lost { try old.retire(node, as: .lost, reason: "its site is lost") } }
+        return cut
+    }
+
+    /// The link comes back when one survivor is frozen. That node must return to its cluster by itself.
+    private func giveUp(_ saved: [SimulatedNode]) throws(InvariantViolation) {
+        // The voters have to stay who they are for the real disaster.
+        try old.insist(on: .changeTopology(.pause(milliseconds: .max)), .convergesWhenHealed)
+        let cut = old.links(around: saved)
+        old.network.cut(cut)
+        var promotion: Promotion?
+        try advance(.promotionsKeepWrites, for: "the survivors to miss their leader") {
+            promotion = try? decide(on: survivors[0])
+            return promotion != nil
+        }
+        try perform(.freeze, on: survivors[0], promotion?.pledge ?? [])
+        old.network.mend(cut)
+        old.reconnectAll()
+        try advance(.convergesWhenHealed, for: "the frozen node to thaw") { saved.allSatisfy { $0.standing == .ordinary } }
+        try old.stopClients()
+        try old.insist(on: .changeTopology(.resume), .convergesWhenHealed)
+        old.resumeClients()
+        old.note(.thawed)
+    }
+
+    // MARK: The operator
+
+    private func decide(on id: NodeID) throws(PromotionRefusal) -> Promotion {
+        guard let own = report(of: id) else { throw .unreachable(id) }
+        return try Promotion(survivors: survivors, own: own, others: survey(own.members, from: id))
+    }
+
+    /// Each attempt goes to any survivor and is interrupted after one call, so the command has to continue from everywhere.
+    private func promote() throws(InvariantViolation) -> Succession {
+        let deadline = old.now + Simulation.patienceMicroseconds
+        var last = ""
+        while old.now < deadline {
+            try advance()
+            let promotion: Promotion
+            do throws(PromotionRefusal) { promotion = try decide(on: random.pick(survivors)) } catch {
+                last = error.description
+                continue
+            }
+            last = "\(promotion.step)"
+            switch promotion.step {
+            case .recall(let nodes): try perform(.recall, on: nodes[0], promotion.pledge)
+            case .freeze(let nodes): try perform(.freeze, on: nodes[0], promotion.pledge)
+            case .found:
+                wasCalledLossless = promotion.keepsAcknowledgedWrites
+                try perform(.found, on: promotion.founder.node, promotion.pledge)
+            case .wait: break
+            case .done(let succession): if !losesFounder { return succession }
+            }
+        }
+        throw InvariantViolation(.promotionsKeepWrites, "the promotion of \(survivors) does not end: \(last)")
+    }
+
+    // MARK: The old nodes
+
+    private func fence(_ lost: [SimulatedNode]) throws(InvariantViolation) {
+        for node in lost where node.condition == .lost {
+            node.condition = .serves
+            old.scheduleRestart(node)
+        }
+        try advance(.supersededNodesStop, for: "the old nodes to be told") {
+            lost.allSatisfy { $0.knowsSuccessor || $0.condition != .serves }
+        }
+        for _ in 0..<10 {
+            for node in lost { old.burst(on: node, count: 1) }
+            try advance()
+            try old.crash(random.pick(lost), losing: .power, reason: "it must stay superseded")
+        }
+    }
+
+    private func rejoin(_ node: SimulatedNode, _ successor: Simulation, _ succession: Succession) throws(InvariantViolation) {
+        try checkLostChanges(of: node, succession)
+        var request = successor.joinRequest(node.incarnation, node.profile, .member)
+        request.node = node.id
+        try successor.insist(on: .join(request), .convergesWhenHealed)
+        move(node, to: successor, as: .following(Standing.Departure(succession, end: nil, start: node.startCount)))
+        old.note(.rejoined)
+    }
+}

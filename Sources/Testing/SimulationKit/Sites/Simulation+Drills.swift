@@ -1,0 +1,154 @@
+import Raft
+import ReplicaCore
+
+/// What replaces the calm in runs with a plan. Each drill has one fault, so exactly one reaction of the autopilot is right.
+extension Simulation {
+    static let patienceMicroseconds: UInt64 = 60_000_000
+
+    func drill(_ layout: Layout) throws(InvariantViolation) {
+        var gate = GateDrill(random: sites.random.fork(), tally: tally)
+        let refusedCount = try gate.run()
+        if refusedCount > 0 { statistics.siteEvents[.throttled] = refusedCount }
+
+        // A node with a wrong clock is not healthy, and would get no vote.
+        let error = Int64(nodes[0].clock.wallMilliseconds(at: now)) - NodeClock.trueMilliseconds(at: now)
+        if nodes[0].clock.wasStepped { nodes[0].clock.stepWall(byMilliseconds: -error) }
+        try awaitPlan(layout)
+        try insist(on: .verify, .convergesWhenHealed)
+        guard settings.clientCount > 0 else { return }
+        resumeClients()
+        try wait(.convergesWhenHealed, for: "the buckets") { workload.isSetUp }
+        if settings.hasPromotion { return try PromotionDrill(self, layout).run() }
+        try slowDownDisks(layout.plan)
+        try loseVoter(layout)
+        if layout.sites.count > 1 { try loseSite(layout) }
+        if layout == .standby { try switchSites() }
+        try stopClients()
+    }
+
+    // MARK: Waiting
+
+    func wait(_ invariant: Invariant, for what: @autoclosure () -> String, until isDone: () -> Bool) throws(InvariantViolation)
+    {
+        let deadline = now + Self.patienceMicroseconds
+        while !isDone() {
+            guard now < deadline else {
+                let status = leader()?.process.map { "\($0.replica.local.autopilotStatus)" } ?? "nobody leads"
+                throw InvariantViolation(invariant, "waited in vain for \(what()); \(status)")
+            }
+            try run(for: 20_000)
+        }
+    }
+
+    /// Repeats a command until it succeeds.
+    func insist(on command: OperatorCommand, _ invariant: Invariant) throws(InvariantViolation) {
+        var last: CommandOutcome?
+        var isAsking = false
+        try wait(invariant, for: "\(command), last answered with \(String(describing: last))") {
+            switch last {
+            case .done?, .joined?, .verified?, .snapshot?: return true
+            case .refused?, .unknown?, nil: break
+            }
+            guard !isAsking, let leader = leader() else { return false }
+            isAsking = true
+            ask(command, leader) { (last, isAsking) = ($0, false) }
+            return false
+        }
+    }
+
+    /// Until the voters are as planned, every site has its members, and the dead are reaped.
+    private func awaitPlan(_ layout: Layout) throws(InvariantViolation) {
+        try wait(.planIsReached, for: "the plan, with voters \(voters.map(\.number))") {
+            guard let configuration = newestConfiguration, !configuration.isJoint else { return false }
+            return healthyMembers.count == configuration.members.count && fullMembers.count >= layout.members.count
+                && healthyMembers.allSatisfy { $0.process?.replica.local.core.configuration == configuration }
+                && Layout.counts(voters.map(\.profile.site)) == checker?.reference.state.topology.plan?.voters
+        }
+    }
+
+    // MARK: Drills
+
+    private func slowDownDisks(_ plan: Plan) throws(InvariantViolation) {
+        // The end of an earlier mark or pause may move the leader too. Clocks differ, so both must be well over.
+        var steady = (leaderCount: statistics.leaderCount, since: now)
+        try wait(.slowLeadersMoveOnce, for: "a leader that stays in its preferred site") {
+            if statistics.leaderCount != steady.leaderCount { steady = (statistics.leaderCount, now) }
+            guard let site = leader()?.profile.site, let topology = checker?.reference.state.topology else { return false }
+            let end = max(topology.slowMark?.until ?? 0, topology.pausedUntil)
+            guard now > steady.since + 400_000, NodeClock.trueMilliseconds(at: now) > Int64(end) + 500 else { return false }
+            return site == (plan.leaderSites.first ?? site)
+                && leader()?.process?.replica.local.successors.count == voters.count - 1
+        }
+        guard let slow = leader() else { return }
+        for node in nodes { node.syncDelay = 25_000 }
+        try expectTransfers(0, within: 2 * plan.slowAfter, "all disks are equally slow")
+        for node in nodes { node.syncDelay = node === slow ? 50_000 : 0 }
+        try expectTransfers(1, within: 5 * plan.slowAfter, "the disk of node \(slow.number) is slow")
+        try ensure(.slowLeadersMoveOnce, leader() !== slow, "node \(slow.number) still leads with a slow disk")
+        slow.syncDelay = 0
+        try expectTransfers(0, within: 2 * plan.slowAfter, "node \(slow.number) has only just recovered")
+        note(.steppedAside)
+    }
+
+    private func expectTransfers(_ count: Int, within milliseconds: UInt64, _ circumstance: String) throws(InvariantViolation) {
+        let before = statistics.leaderCount
+        for _ in 0..<milliseconds / 50 {
+            // A disk that is not written to has no timings.
+            if let leader = leader() { burst(on: leader, count: 1) }
+            try run(for: 50_000)
+        }
+        let seen = statistics.leaderCount - before
+        try tally.ensure(.slowLeadersMoveOnce, seen == count, "the leader changes \(seen) times while \(circumstance)")
+    }
+
+    /// First for a short time, and then for good.
+    private func loseVoter(_ layout: Layout) throws(InvariantViolation) {
+        let before = voters
+        let voter = sites.random.pick(before)
+        try stop(voter, losing: .power, reason: "a short outage")
+        schedule(.restart(voter.number), after: layout.plan.replaceAfter * 800)
+        try run(for: layout.plan.replaceAfter * 1_200)
+        try tally.ensure(
+            .shortOutagesChangeNothing, voters.map(\.id) == before.map(\.id),
+            "a short outage of node \(voter.number) has changed the voters")
+        try retire(voter, as: .lost, reason: "its machine dies")
+        try awaitPlan(layout)
+        tally.count(.planIsReached)
+    }
+
+    /// For longer than any wait of the plan.
+    private func loseSite(_ layout: Layout) throws(InvariantViolation) {
+        let lost = drawMinoritySite(layout)
+        let cut = links(around: nodes.filter { $0.profile.site == lost[0].profile.site })
+        network.cut(cut)
+        try run(for: layout.plan.reapAfter * 1_600)
+        if layout != .twoSites {
+            let before = checker?.committed.last
+            try wait(.convergesWhenHealed, for: "a write while site \(lost[0].profile.site) is cut off") {
+                checker?.committed.last != before
+            }
+        }
+        try tally.ensure(
+            .shortOutagesChangeNothing, lost.allSatisfy { newestConfiguration?.members.contains($0.id) == true },
+            "a member of site \(lost[0].profile.site) was reaped while the whole site was silent")
+        network.mend(cut)
+        reconnectAll()
+        try awaitPlan(layout)
+    }
+
+    /// The members of a site that has no quorum of its own.
+    func drawMinoritySite(_ layout: Layout) -> [SimulatedNode] {
+        let counts = Layout.counts(voters.map(\.profile.site))
+        let candidates = layout.sites.filter { counts[$0, default: 0] <= voters.count / 2 }
+        let site = sites.random.pick(candidates)
+        return fullMembers.filter { $0.profile.site == site }
+    }
+
+    func switchSites() throws(InvariantViolation) {
+        let site = drawMinoritySite(.standby)[0].profile.site
+        let since = checker?.committed.last ?? .zero
+        try insist(on: .switchSite(site), .switchesLoseNothing)
+        try checkSwitch(to: site, since: since)
+        try wait(.switchesLoseNothing, for: "a leader in site \(site)") { leader()?.profile.site == site }
+    }
+}
