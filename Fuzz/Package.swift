@@ -16,6 +16,7 @@ let package = Package(
         .target(name: "CChecksum"),
         .target(name: "CInputTime"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
+        .target(name: "Fairness", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "FileAccess"),
         .target(name: "FileAccessTestKit", dependencies: ["FileAccess"]),
         .target(name: "GRPCServer", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
@@ -44,7 +45,7 @@ let package = Package(
         .target(
             name: "Authorization",
             dependencies: [
-                "AccessPolicy", "Crypto", "IAM", "MetadataState", "TextFormats",
+                "AccessPolicy", "Crypto", "Fairness", "IAM", "MetadataState", "TextFormats",
                 .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .target(
@@ -56,7 +57,7 @@ let package = Package(
         .target(
             name: "S3API",
             dependencies: [
-                "AccessPolicy", "Authorization", "Checksum", "Crypto", "HTTP1Server", "IAM", "MetadataState",
+                "AccessPolicy", "Authorization", "Checksum", "Crypto", "Fairness", "HTTP1Server", "IAM", "MetadataState",
                 "SharedOperations", "TextFormats",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
@@ -107,7 +108,9 @@ let package = Package(
             swiftSettings: [.unsafeFlags(["-Xcc", "-I/usr/include/libxml2"])]),
         .executableTarget(
             name: "fuzz-peer-session",
-            dependencies: ["PeerTransport", "Raft", "ReplicaCore", .product(name: "NIOCore", package: "swift-nio")]),
+            dependencies: [
+                "MetadataState", "PeerTransport", "Raft", "ReplicaCore", .product(name: "NIOCore", package: "swift-nio"),
+            ]),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -8,6 +8,9 @@ package enum ReplicationRecordCheck {
         if let record = try? ClusterRecord.decode(bytes) { precondition(record.encode() == bytes) }
         if let record = try? SessionRecord.decode(bytes) { precondition(record.encode() == bytes) }
         if let record = try? RequestRecord(document: bytes) { precondition(record.encode() == bytes) }
+        if let record = try? Topology.decode(bytes) { precondition(record.encode() == bytes) }
+        let context = MemberContext(decoding: bytes)
+        if context.update != nil { precondition(context.encoded() == bytes) }
         checkOutcome(bytes)
     }
 

@@ -1,7 +1,7 @@
 import Addresses
 import AdminDocuments
 
-private let names = ["id", "address", "path", "with_data", "rate_mib", "consistency"]
+private let names = ["id", "address", "path", "with_data", "rate_mib", "consistency", "survivors", "voters", "leader_sites"]
 
 /// The JSON object of an operation, or its query, by the first byte: whatever is accepted is in its range, and reads the same when it is written
 /// again.
@@ -14,6 +14,7 @@ public func fuzzAdminRequest(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt
     } else if let fields = try? RequestFields(input, known: names) {
         nodes(fields)
         snapshots(fields)
+        sites(fields)
     }
     return 0
 }
@@ -34,6 +35,13 @@ private func nodes(_ fields: RequestFields) {
     let written = AdminJSON.encode(NewNodeRequest(id: id, address: address))
     guard let again = try? RequestFields(written, known: names) else { preconditionFailure("what was written can be read") }
     precondition((try? again.nodeID("id")) == id && (try? again.text("address")) == address, "it reads the same again")
+}
+
+private func sites(_ fields: RequestFields) {
+    _ = (try? fields.counts("voters"), try? fields.list("leader_sites"), fields.summary)
+    guard let survivors = try? fields.nodeIDs("survivors") else { return }
+    precondition(!survivors.isEmpty && !survivors.contains(0), "survivors are node ids")
+    precondition(Set(survivors).count == survivors.count, "no survivor is named twice")
 }
 
 private func snapshots(_ fields: RequestFields) {

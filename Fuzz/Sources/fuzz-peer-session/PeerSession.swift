@@ -1,3 +1,4 @@
+import MetadataState
 import NIOCore
 import PeerTransport
 import Raft
@@ -67,7 +68,7 @@ private struct FuzzedNode {
 
     private static let identity = NodeIdentity(NodeID(1), Incarnation(10))
 
-    /// - Parameter choice: empty and to found a cluster, empty and waiting to be added, or one of three members.
+    /// - Parameter choice: empty and to found a cluster, empty and waiting to be added, or one of three members, with or without a plan.
     init?(_ choice: UInt8) {
         let nodes = (1...3).map { ConfiguredNode(NodeID($0), address: [65]) }
         var (stored, state) = (StoredLog(), ReplicatedState())
@@ -77,6 +78,11 @@ private struct FuzzedNode {
             let genesis = Genesis(cluster: ClusterID(7), index: LogIndex(1), configuration: configuration, members: members)
             (state.applied, state.term, state.configuration) = (genesis.index, Genesis.term, configuration)
             (state.members, state.genesis) = (members, genesis)
+            if choice & 4 != 0 {
+                state.version = .sites
+                state.topology.plan = Plan(voters: [MemberProfile.defaultSite: 3])
+                state.topology.tokens = [JoinToken(hash: Array(repeating: 0, count: JoinToken.hashByteCount), role: .member)]
+            }
             (stored.baseIndex, stored.baseTerm, stored.baseConfiguration) = (state.applied, state.term, configuration)
             (stored.lastIndex, stored.configurationIndex) = (state.applied, state.applied)
             (stored.term, stored.commit, stored.applied) = (state.term, state.applied, state.applied)

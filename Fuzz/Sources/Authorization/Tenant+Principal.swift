@@ -1,0 +1,1 @@
+../../../Sources/Access/Authorization/Identity/Tenant+Principal.swift
