@@ -135,7 +135,7 @@ func main() {
 	}
 	group.Wait()
 	done := float64(r.done.Load())
-	fmt.Printf("requests=%.0f requests_per_second=%.2f p50_us=%.0f p99_us=%.0f errors=%d abandoned=%d cpu_seconds=%.3f\n",
+	fmt.Printf("requests=%.0f requests_per_second=%.2f p50_us=%.0f p99_us=%.0f max_us=%.0f errors=%d abandoned=%d cpu_seconds=%.3f\n",
 		done, done/time.Since(r.start).Seconds(), r.latencies.microseconds(done*0.5), r.latencies.microseconds(done*0.99),
-		r.errors.Load(), r.abandoned.Load(), processorSeconds()-before)
+		r.latencies.microseconds(done), r.errors.Load(), r.abandoned.Load(), processorSeconds()-before)
 }

@@ -4,69 +4,26 @@ import collections
 import concurrent.futures
 import contextlib
 import json
-import os
 import re
 import signal
-import socket
-import subprocess
 import threading
-import types
 
 import grpc
 import pytest
 
-from support.cluster import ROOT, free_ports, wait_until
+from support.balancing import HAProxy, add_s3_settings, drain_settings, ports_of, slow_disk
+from support.cluster import wait_until
 from support.light import LightClient
 from support.load import Load
 from support.rpc import Store
 from support.server import USERS, write_configuration
 
-PAGE = (ROOT / "docs/operations/balance.md").read_text()
 SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
 
 
 @pytest.fixture
 def disk(tmp_path):
-    """The `environment` of a node whose fsync takes 100 ms longer after `slow_down()`."""
-    library, source = tmp_path / "faults.so", ROOT / "Tests/EndToEndTests/support/faults.c"
-    subprocess.run(["cc", "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
-    environment = {"LD_PRELOAD": str(library), "FAULTS": str(tmp_path)}
-    return types.SimpleNamespace(environment=environment, slow_down=lambda: (tmp_path / "slow").write_text("100"))
-
-
-class HAProxy:
-    """The page's configuration on loopback and without TLS. `ports` has the S3 and the administration port of each node."""
-
-    number = "behind HAProxy"
-
-    def __init__(self, directory, ports):
-        self.port, self.stats_port = free_ports(2)
-        text = re.search(r"```haproxy\n(.*?)```", PAGE, re.DOTALL)[1]
-        text = re.sub(r"bind .*", f"bind 127.0.0.1:{self.port}", text)
-        text = re.sub(r"(?m)^ *server .*\n", "", text)
-        text += "".join(f"  server node{number} 127.0.0.1:{s3} port {admin}\n" for number, (s3, admin) in enumerate(ports, 1))
-        path = directory / "haproxy.cfg"
-        path.write_text(f"global\n  maxconn 400\n  nbthread 1\n  stats socket ipv4@127.0.0.1:{self.stats_port}\n{text}")
-        self.process = subprocess.Popen(["haproxy", "-db", "-f", path], env={"PATH": f"{os.environ['PATH']}:/usr/sbin"})
-
-    def client(self, timeout=30):
-        return LightClient(self.port, timeout=timeout)
-
-    def nodes_in_use(self):
-        assert self.process.poll() is None, "HAProxy has ended"
-        with contextlib.suppress(ConnectionError), socket.create_connection(("127.0.0.1", self.stats_port), 30) as stats:
-            stats.sendall(b"show stat\n")
-            with stats.makefile() as lines:
-                rows = [line.split(",") for line in lines if line.startswith("nodes,node")]
-            return {int(row[1].removeprefix("node")) for row in rows if row[17].startswith("UP")}
-        return None
-
-    def wait_for(self, numbers):
-        wait_until(lambda: self.nodes_in_use() == set(numbers), 60, lambda: f"{numbers} in use: {self.nodes_in_use()}")
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
+    return slow_disk(tmp_path)
 
 
 @pytest.fixture
@@ -81,10 +38,6 @@ def haproxy(tmp_path):
         yield start
 
 
-def ports_of(cluster):
-    return [(node.s3_port, node.admin_port) for node in cluster.nodes]
-
-
 def closes_connections(client):
     reply = client.request("GET", "/")
     assert reply.status == 200, reply
@@ -93,9 +46,7 @@ def closes_connections(client):
 
 def test_a_rolling_restart_fails_no_request(own_cluster, haproxy):
     cluster = own_cluster()
-    settings = re.search(r"```yaml\n(s3:\n.*?)```", PAGE, re.DOTALL)[1]
-    for node in cluster.nodes:
-        node.configuration_path.write_text(node.configuration_path.read_text().replace("s3:\n", settings, 1))
+    add_s3_settings(cluster, drain_settings())
     proxy = haproxy(ports_of(cluster.start()))
     assert proxy.client().request("PUT", "/rolling").status == 200
     with Load([proxy], "rolling") as load:

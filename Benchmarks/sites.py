@@ -1,0 +1,341 @@
+"""Measures sites, the autopilot and load balancing. Started by `script/bench sites`."""
+
+# The modules that this one imports have no annotations.
+# mypy: allow-untyped-calls
+
+import argparse
+import contextlib
+import json
+import math
+import os
+import shutil
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+from arguments import amount, positive, scratch_directory, some_of
+from figures import ROOT, SERVER, Figures, load, say
+from object_load import ObjectLoad, object_load
+from support.balancing import HAProxy, add_s3_settings, drain_settings, ports_of, slow_disk
+from support.cluster import Node, wait_until
+from support.sites import ADMIN_BINARY, NODE_COUNT_MAX, Sites
+
+ROUND_TRIP_MS = 80
+WAIT_SECONDS = 120
+STANDBY_RATE, BACKGROUND_RATE = 5000, 500
+OBJECT_BYTES, HOT_KEYS = 256, 10_000
+REPLACE_AFTER_SECONDS = 5
+# The latency has recovered once it stays low for this many windows of one second.
+CALM_WINDOWS = 5
+TENANT = {"access_key": "small-tenant", "secret_key": "small-tenant-secret"}
+
+
+def ports(nodes: Sequence[Node]) -> list[int]:
+    return [node.s3_port for node in nodes]
+
+
+def status(node: Node) -> Any:
+    return wait_until(node.status, WAIT_SECONDS, f"the status of node {node.number}")
+
+
+def insist(action: Callable[[], object]) -> None:
+    """Repeats a command or a request until it succeeds."""
+    deadline = time.monotonic() + WAIT_SECONDS
+    while True:
+        try:
+            action()
+            return
+        except (AssertionError, RuntimeError):
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.1)
+
+
+def steady_writes(targets: Sequence[int], rate: int, seconds: float) -> dict[str, float]:
+    """s3-load counts latency from when a request was due, so a stall is not hidden by the requests that it holds back."""
+    return dict(load("put", *targets, rate=rate, seconds=seconds, keys=math.ceil(rate * (seconds + 1)), size=OBJECT_BYTES))
+
+
+def background(kind: str, targets: Sequence[int], clients: int = 24, rate: int = BACKGROUND_RATE) -> ObjectLoad:
+    """Runs until it is stopped. Every failed attempt counts in `errors`, and is repeated after a second."""
+    return ObjectLoad(kind, targets, clients=clients, rate=rate, keys=HOT_KEYS, size=OBJECT_BYTES, random=True, retries=WAIT_SECONDS)
+
+
+@contextlib.contextmanager
+def traffic(targets: Sequence[int], results: list[dict[str, float]]) -> Iterator[None]:
+    """Writes and reads from before the block until after it, and appends the figures of both loads to `results`."""
+    with background("put", targets) as writes, background("get", targets) as reads:
+        time.sleep(1)
+        yield
+        time.sleep(2)
+        for each in (writes, reads):
+            results.append(each.stop())
+            if each.first_error:
+                say(f"   the first failure: {each.first_error}")
+
+
+def lag_seconds(leader: Node, standbys: Sequence[Node]) -> float:
+    """The time until all standbys have applied what is committed now. It does not rely on the lag that the nodes report."""
+    began = time.monotonic()
+    index = status(leader)["commit_index"]
+    wait_until(lambda: all(status(node)["applied_index"] >= index for node in standbys), WAIT_SECONDS, "the standbys catch up")
+    return time.monotonic() - began
+
+
+def wait_for_voters(cluster: Sites, nodes: Sequence[Node]) -> None:
+    ids = {node.number for node in nodes}
+    wait_until(lambda: cluster.voters(nodes[0]) == ids and status(nodes[0]).get("leader_id") in ids, WAIT_SECONDS, f"the voters {ids}")
+
+
+class Bench:
+    def __init__(self, directory: str, options: argparse.Namespace) -> None:
+        self.directory, self.options = directory, options
+        self.rounds = range(options.rounds)
+        self.figures = Figures()
+
+    @contextlib.contextmanager
+    def cluster(self, objects: int = HOT_KEYS, s3: str = "", environment: dict[str, str] | None = None, **layout: Any) -> Iterator[Sites]:
+        """Three voters in the site east, with a filled bucket. Only node 1 gets the `environment`."""
+        with (
+            tempfile.TemporaryDirectory(dir=self.directory) as directory,
+            contextlib.closing(Sites(directory, extra="log: {level: warning}\n", **layout)) as cluster,
+        ):
+            add_s3_settings(cluster, s3)
+            cluster.node(1).environment = environment or {}
+            try:
+                leader = ports([cluster.start().wait_for_leader()])
+                object_load("create", leader)
+                object_load("put", leader, clients=128, keys=objects, size=OBJECT_BYTES, retries=3)
+                cluster.wait_until_equal(WAIT_SECONDS)
+                yield cluster
+            except (AssertionError, RuntimeError):
+                for node in cluster.nodes:
+                    say(f"-- node {node.number}\n{node.log()[-1000:]}")
+                raise
+
+    def two_sites(self, objects: int = HOT_KEYS) -> contextlib.AbstractContextManager[Sites]:
+        return self.cluster(objects, standby={"west": 3}, round_trip_ms=ROUND_TRIP_MS)
+
+    @contextlib.contextmanager
+    def haproxy(self, cluster: Sites) -> Iterator[HAProxy]:
+        with contextlib.closing(HAProxy(cluster.directory, ports_of(cluster))) as proxy:
+            proxy.wait_for([1, 2, 3])
+            yield proxy
+
+    def add_worst(self, title: str, values: Sequence[float], unit: str, target: float | None = None) -> None:
+        say(f"   each round: {', '.join(f'{value:.2f}' for value in values)} {unit}")
+        self.figures.add(title, max(values), unit, target)
+
+    def add_failures(self, title: str, results: Sequence[dict[str, float]]) -> None:
+        count = sum(each["requests"] for each in results)
+        self.figures.add(f"{title}: failures in {count:.0f} requests", sum(each["errors"] for each in results), "requests", 1)
+
+    def standby(self) -> None:
+        def turn(cluster: Sites, seconds: float) -> dict[str, float]:
+            found = steady_writes(ports(cluster.site("east")), STANDBY_RATE, seconds)
+            # A backlog must not slow the other cluster's turn.
+            cluster.wait_until_equal(WAIT_SECONDS)
+            return found
+
+        # Links within a site pass through the proxy too, so the baseline needs one as well.
+        with self.cluster(round_trip_ms=ROUND_TRIP_MS) as alone, self.two_sites() as both:
+            p99: dict[Sites, list[float]] = {alone: [], both: []}
+            for number in range(2 * len(self.rounds)):
+                for cluster in (alone, both) if number % 2 else (both, alone):
+                    p99[cluster].append(turn(cluster, self.options.seconds)["p99_us"] / 1000)
+                say(f"   p99: {p99[alone][-1]:.1f} ms without the standby, {p99[both][-1]:.1f} ms with it")
+            # Polling would disturb the latencies, so the lag has a turn of its own. It is longer, to show a growing backlog.
+            with ThreadPoolExecutor(1) as pool:
+                leader, lags = both.wait_for_leader(), []
+                writes = pool.submit(turn, both, 4 * self.options.seconds)
+                while not writes.done():
+                    lags.append(lag_seconds(leader, both.site("west")))
+                    time.sleep(0.2)
+        self.figures.add("standby: writes", writes.result()["requests_per_second"], "requests/s", 0.98 * STANDBY_RATE, at_least=True)
+        self.figures.add("standby: greatest lag", max(lags), "s", 1)
+        self.figures.add("standby: p99 without it", statistics.median(p99[alone]), "ms")
+        self.figures.add("standby: p99 with it", statistics.median(p99[both]), "ms")
+        ratio = statistics.median(after / before for before, after in zip(p99[alone], p99[both]))
+        self.figures.add("standby: p99 with it, relative to without", ratio, "ratio", 1.1)
+
+    def switch(self) -> None:
+        results: list[dict[str, float]] = []
+        with self.two_sites() as cluster:
+            cluster.run("autopilot", "set", "--voters", "east=3")
+            for site in ("west", "east") * len(self.rounds):
+                with traffic(ports(cluster.nodes), results):
+                    cluster.run("site", "switch", "--to", site)
+                    wait_for_voters(cluster, cluster.site(site))
+        self.add_failures("switch", results)
+        self.figures.add("switch: the longest request", max(each["max_us"] for each in results) / 1e6, "s", 2)
+
+    def promotion(self) -> None:
+        objects = max(1, self.options.objects // 10)
+
+        def once() -> tuple[float, float]:
+            with self.two_sites(objects) as cluster:
+                west = cluster.site("west")
+                command = ("site", "promote", "--survivors", ",".join(str(node.number) for node in west))
+                began = time.monotonic()
+                for node in cluster.site("east"):
+                    node.kill()
+                # Even the preview is refused until the survivors miss their leader.
+                insist(lambda: cluster.run(*command, node=west[0]))
+                cluster.run(*command, "--accept-loss", node=west[0])
+                insist(lambda: object_load("get", ports(west[:1]), first=objects - 1, size=OBJECT_BYTES))
+                insist(lambda: object_load("put", ports(west[:1]), first=objects, size=OBJECT_BYTES))
+                serving = time.monotonic() - began
+                wait_for_voters(cluster, west)
+                return serving, time.monotonic() - began
+
+        serving, voting = zip(*(once() for _ in self.rounds))
+        self.add_worst(f"promotion with {objects:,} objects: from the loss until it serves", serving, "s", 30)
+        self.add_worst("promotion: from the loss until all three vote", voting, "s")
+
+    def spare(self) -> None:
+        def once(kills_leader: bool) -> float:
+            with self.cluster() as cluster:
+                spare = cluster.join()
+                waits = ("--replace-after", f"{REPLACE_AFTER_SECONDS}s", "--stable-after", "1s")
+                cluster.run("autopilot", "set", "--voters", "east=3", *waits)
+                leader = cluster.wait_for_leader()
+                wait_until(lambda: spare.number in status(leader).get("autopilot", {}).get("spares", []), WAIT_SECONDS, "a healthy spare")
+                victim = next(node for node in cluster.founders if (node is leader) == kills_leader)
+                survivors = [node for node in cluster.nodes if node is not victim]
+                with traffic(ports(survivors), []):
+                    began = time.monotonic()
+                    victim.kill()
+                    wait_for_voters(cluster, survivors)
+                    return time.monotonic() - began - REPLACE_AFTER_SECONDS
+
+        for role in ("follower", "leader"):
+            self.add_worst(f"dead {role}: the spare votes, after the wait", [once(role == "leader") for _ in self.rounds], "s", 10)
+
+    def reader(self) -> None:
+        objects: int = self.options.objects
+        seconds = []
+        with self.cluster(objects) as cluster:
+            for _ in self.rounds:
+                node = cluster.applicant(role="reader")
+                began = time.monotonic()
+                cluster.wait_until_ready(WAIT_SECONDS, [cluster.admitted(node.start())])
+                object_load("get", ports([node]), first=objects - 1, size=OBJECT_BYTES)
+                seconds.append(time.monotonic() - began)
+                node.stop()
+                cluster.forget(node)
+        self.add_worst(f"new reader with {objects:,} objects: from its start until it serves", seconds, "s", 15)
+
+    def slow_leader(self) -> None:
+        def p99_ms(proxy: HAProxy) -> float:
+            return steady_writes([proxy.port], BACKGROUND_RATE, 1)["p99_us"] / 1000
+
+        def once() -> float:
+            disk = slow_disk(Path(tempfile.mkdtemp(dir=self.directory)))
+            with self.cluster(environment=disk.environment) as cluster, self.haproxy(cluster) as proxy:
+                if cluster.wait_for_leader().number != 1:
+                    cluster.run("metadata", "transfer-leadership", "--to", 1)
+                cluster.run("autopilot", "set", "--voters", "east=3")
+                usual = statistics.median(p99_ms(proxy) for _ in range(CALM_WINDOWS))
+                limit = max(2 * usual, usual + 10)
+                if limit >= 100 or cluster.wait_for_leader().number != 1:
+                    raise RuntimeError(f"the cluster is unsteady before the fault, with a p99 of {usual:.0f} ms")
+                disk.slow_down()
+                began = recovered = time.monotonic()
+                seen: list[float] = []
+                calm = 0
+                while calm < CALM_WINDOWS:
+                    if time.monotonic() - began > WAIT_SECONDS:
+                        raise RuntimeError(f"no handover with a p99 under {limit:.0f} ms: {seen}")
+                    # The handover is part of the recovery, and proves that the fault took effect.
+                    has_moved = cluster.wait_for_leader().number != 1
+                    seen.append(p99_ms(proxy))
+                    calm = calm + 1 if has_moved and seen[-1] <= limit else 0
+                    if seen[-1] > limit:
+                        recovered = time.monotonic()
+                say(f"   p99: {usual:.1f} ms, then {' '.join(f'{each:.0f}' for each in seen)}")
+                return recovered - began
+
+        self.add_worst("leader's fsync slowed by 100 ms: until the p99 recovers", [once() for _ in self.rounds], "s", 15)
+
+    def tenants(self) -> None:
+        account = {**TENANT, "canonical_id": "small", "display_name": "small"}
+        with self.cluster(s3=f"  users: [{json.dumps(account)}]\n") as cluster:
+            # Each node shares out its own capacity, so both tenants use the same one.
+            target = ports([cluster.wait_for_leader()])
+
+            def small(kind: str, **flags: object) -> float:
+                return object_load(kind, target, bucket="small", clients=4, size=OBJECT_BYTES, **TENANT, **flags)["p99_us"] / 1000
+
+            small("create")
+            small("put", keys=1000)
+            for kind in ("put", "get"):
+                alone, beside, floods = [], [], []
+                for _ in self.rounds:
+                    alone.append(small(kind, keys=1000, random=True, seconds=self.options.seconds))
+                    with background(kind, target, clients=1000, rate=0) as flood:
+                        time.sleep(2)
+                        beside.append(small(kind, keys=1000, random=True, seconds=self.options.seconds))
+                        floods.append(flood.stop())
+                title = f"tenants, {kind.upper()}"
+                self.add_worst(f"{title}: p99 of 4 connections alone", alone, "ms")
+                self.add_worst(f"{title}: p99 of 4 connections beside 1,000", beside, "ms", 100)
+                self.figures.add(f"{title}: the 1,000", statistics.median(each["requests_per_second"] for each in floods), "requests/s")
+                self.figures.add(f"{title}: refusals and failures of the 1,000", sum(each["errors"] for each in floods), "requests")
+
+    def restart(self) -> None:
+        results: list[dict[str, float]] = []
+        with self.cluster(s3=drain_settings()) as cluster, self.haproxy(cluster) as proxy, traffic([proxy.port], results):
+            for node in cluster.nodes * len(self.rounds):
+                if code := node.stop():
+                    raise RuntimeError(f"node {node.number} exited with status {code}")
+                node.start()
+                cluster.wait_until_ready()
+                proxy.wait_for([1, 2, 3])
+        self.add_failures("rolling restart", results)
+        self.figures.add("rolling restart: the longest request", max(each["max_us"] for each in results) / 1e6, "s")
+
+
+PARTS = {
+    "standby": Bench.standby, "switch": Bench.switch, "promotion": Bench.promotion, "spare": Bench.spare, "reader": Bench.reader,
+    "slow-leader": Bench.slow_leader, "tenants": Bench.tenants, "restart": Bench.restart,
+}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="script/bench sites")
+    parser.add_argument("--only", type=some_of(PARTS), default=list(PARTS))
+    parser.add_argument("--rounds", type=amount, default=3)
+    parser.add_argument("--seconds", type=positive, default=3)
+    parser.add_argument("--objects", type=amount, default=1_000_000)
+    parser.add_argument("--directory", type=Path, default=ROOT / ".build" / "bench")
+    options = parser.parse_args()
+    for program in (str(SERVER), ADMIN_BINARY):
+        if not shutil.which(program):
+            parser.error(f"{program} is not a program")
+    if "reader" in options.only and options.rounds > NODE_COUNT_MAX - 3:
+        parser.error(f"--rounds can be at most {NODE_COUNT_MAX - 3} for the part reader")
+    for ending in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))
+    say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
+    has_failed = False
+    with scratch_directory(parser, options.directory) as scratch:
+        bench = Bench(scratch, options)
+        for name in options.only:
+            say(f"== {name}")
+            try:
+                PARTS[name](bench)
+            except (AssertionError, RuntimeError, OSError, subprocess.SubprocessError) as error:
+                say(f"   {name} failed: {error}")
+                has_failed = True
+    return 0 if bench.figures.report() and not has_failed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
