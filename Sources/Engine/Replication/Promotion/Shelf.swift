@@ -26,7 +26,7 @@ struct Shelf {
         for directory in directories {
             let (whole, partial) = ("\(directory)/\(name)", "\(directory)/\(name).partial")
             // Once the folder has its name, what lies beside it belongs to the next cluster.
-            if try fileSystem.exists(whole) { continue }
+            if try fileSystem.list(directory).contains(name) { continue }
             let names = try fileSystem.list(directory).filter { holds($0, in: directory, keepsStore: keepsStore) }
             try fileSystem.makeDirectories(partial)
             try move(names, from: directory, to: partial)
@@ -39,7 +39,7 @@ struct Shelf {
     func takeBack() throws(FileSystemError) {
         for directory in directories {
             let whole = "\(directory)/\(name)"
-            guard try fileSystem.exists(whole) else { continue }
+            guard try fileSystem.list(directory).contains(name) else { continue }
             try move(try fileSystem.list(whole), from: whole, to: directory)
             try fileSystem.removeDirectory(whole)
         }
