@@ -1,7 +1,7 @@
 // Faults of the system, preloaded into a server (LD_PRELOAD). Files in the directory FAULTS switch them on:
 //
 //   sync        fsync and fdatasync fail with the error number that the file holds
-//   slow        fsync and fdatasync take as many milliseconds longer as the file holds
+//   slow        fsync, fdatasync and O_DSYNC writes take as many milliseconds longer as the file holds
 //   hangs-NAME  a lookup of NAME does not return while the file is there, and leaves the file asked-NAME
 //
 // Every other name is 127.0.0.1, so no name server is ever asked.
@@ -32,9 +32,19 @@ static int number_in(const char *name) {
     return number;
 }
 
-static int synchronize(long call, int descriptor) {
+static void linger(void) {
     int delay = number_in("slow");
     if (delay) usleep(1000 * delay);
+}
+
+// The Raft log makes its entries durable this way, without an fsync.
+ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t offset) {
+    if (fcntl(descriptor, F_GETFL) & O_DSYNC) linger();
+    return syscall(SYS_pwrite64, descriptor, bytes, count, offset);
+}
+
+static int synchronize(long call, int descriptor) {
+    linger();
     int number = number_in("sync");
     if (!number) return syscall(call, descriptor);
     errno = number;
