@@ -95,8 +95,7 @@ extension BodyExchange {
     /// In the order in which they are asked.
     private func sources(preferring preferred: NodeID?, isNearOnly: Bool) async -> [NodeID] {
         await withPeers { [self] peers in
-            var random = SystemRandomNumberGenerator()
-            return peers.sources(isNearOnly: isNearOnly, using: &random).asked(first: preferred, last: silentPeers)
+            return peers.sources(isNearOnly: isNearOnly) { $0.shuffled() }.asked(first: preferred, last: silentPeers)
         }
     }
 

@@ -50,9 +50,8 @@ import Testing
 
     @Test("The own site is asked first, and a reader neither receives nor is asked")
     func sources() {
-        var random = SystemRandomNumberGenerator()
-        let all = peers(of: 21).sources(isNearOnly: false, using: &random).map { $0.rawValue / 10 }
-        let near = peers(of: 21).sources(isNearOnly: true, using: &random).sorted()
+        let all = peers(of: 21).sources(isNearOnly: false) { $0.shuffled() }.map { $0.rawValue / 10 }
+        let near = peers(of: 21).sources(isNearOnly: true) { $0.shuffled() }.sorted()
         #expect(all == [2, 2, 1, 1, 1])
         #expect(near == [NodeID(22), NodeID(23)])
         #expect(receivers(peers(of: 19)) == [11, 12, 13, 21])

@@ -72,8 +72,8 @@ package struct BodyPeers: Sendable {
     // MARK: Fetching
 
     /// The peers to ask for a body, those of this node's site first.
-    package func sources(isNearOnly: Bool, using random: inout some RandomNumberGenerator) -> [NodeID] {
-        let peers = configuration.members.filter { $0 != node }.shuffled(using: &random)
+    package func sources(isNearOnly: Bool, shuffle: ([NodeID]) -> [NodeID]) -> [NodeID] {
+        let peers = shuffle(configuration.members.filter { $0 != node })
         return peers.filter { isNear($0) } + peers.filter { !isNearOnly && !isNear($0) }
     }
 

@@ -122,7 +122,7 @@ extension Simulation {
         let peers = BodyPeers(process.replica.local)
         let isLeft = offset == 0 && peers.leavesImport(of: body.id) { reaches($0, from: node) }
         let isNearOnly = isLeft && process.bodies?.ledger.awaitsImport(of: body.id, at: node.clockReading(at: now)) == true
-        let asked = peers.sources(isNearOnly: isNearOnly, using: &bodyRandom).asked(
+        let asked = peers.sources(isNearOnly: isNearOnly) { $0.shuffled(using: &bodyRandom) }.asked(
             first: peer, last: process.bodies?.silentPeers ?? [])
         process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
         askNext(node, process)
