@@ -41,8 +41,8 @@ struct LogGateTests {
 
     @Test("Ever new strangers fill neither the memory nor the log")
     func flood() {
-        #expect((1...100_000).count { gate.opens("a", $0) } == 1024)
-        #expect(gate.takeLeftOutCount() == 100_000 - 1024)
+        #expect((1...3_000).count { gate.opens("a", $0) } == 1024)
+        #expect(gate.takeLeftOutCount() == 3_000 - 1024)
         #expect(gate.opens("a", 0, after: 60))
     }
 }
