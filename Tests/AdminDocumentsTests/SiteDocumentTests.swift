@@ -13,13 +13,17 @@ struct SiteDocumentTests {
         return node
     }
 
-    @Test("A site lags as much as the best member that could be promoted")
+    @Test("A site lags as much as the best member that could be promoted, which is unknown without a leader")
     func lag() {
         let nodes = [
             node(1, "west", .standby, lag: 900), node(2, "west", .standby, lag: 300), node(3, "west", .reader),
             node(4, "west", .standby, status: "unreachable"),
         ]
-        #expect(SiteDocument.all(of: nodes, plan: nil).map(\.lagMs) == [300])
+        var leader = node(5, "east", .voter)
+        leader.role = "leader"
+        #expect(SiteDocument.all(of: nodes + [leader], plan: nil).map(\.lagMs) == [0, 300])
+        leader.status = "unreachable"
+        #expect(SiteDocument.all(of: nodes + [leader], plan: nil).map(\.lagMs) == [nil, nil])
     }
 
     @Test("Readers make a site neither silent nor alive")

@@ -26,7 +26,9 @@ extension SiteDocument {
     /// - Parameter plan: voters by site.
     /// - Returns: sorted by name, including the sites that only the plan names.
     package static func all(of nodes: [ClusterStatusDocument.Node], plan: [String: Int]?) -> [SiteDocument] {
-        Set(nodes.compactMap(\.site)).union((plan ?? [:]).keys).sorted().map { name in
+        // A site that is cut off has all entries that it knows of, however many it is missing.
+        let isLagKnown = nodes.contains { $0.role == "leader" && $0.isAlive }
+        return Set(nodes.compactMap(\.site)).union((plan ?? [:]).keys).sorted().map { name in
             let own = nodes.filter { $0.site == name }
             let living = own.filter { $0.isAlive && $0.duty != .reader }
             var site = SiteDocument(name: name)
@@ -36,7 +38,7 @@ extension SiteDocument {
             site.silent = own.filter { !$0.isAlive }.map(\.id)
             site.hasLeader = own.contains { $0.role == "leader" }
             site.plannedVoters = plan.map { $0[name] ?? 0 }
-            site.lagMs = living.compactMap(\.lagMs).min()
+            site.lagMs = isLagKnown ? living.compactMap(\.lagMs).min() : nil
             site.roundTripMs = own.filter(\.isAlive).compactMap(\.roundTripMs).min()
             site.bodiesMissing = living.compactMap(\.bodiesMissing).min()
             return site
