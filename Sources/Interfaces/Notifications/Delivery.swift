@@ -43,7 +43,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     private var cursorPrefix: String { "notifications/\(target.name)/" }
 
-    private var cursorName: String { cursorPrefix + history.hexadecimal }
+    private var cursorName: String { cursorPrefix + ChangeHistory.root(of: history).hexadecimal }
 
     /// Looks at the next changes, tells the target of those that it is to hear of, or waits for some.
     ///

@@ -53,7 +53,6 @@ struct ApplyHarness {
         let transaction = store.makeTransaction()
         try machine.promote(as: OutsideID(high: 9, low: 9), at: milliseconds, lacking: lacking, in: transaction)
         index = machine.appliedIndex
-        machine.beginChangeHistory(from: index + 1, in: transaction)
         try store.commit(transaction, durability: .synced)
         try reload()
         try expectConsistent()

@@ -24,7 +24,7 @@ import Testing
         #expect(try new.refusal(Sample.put("k", lease: lostLease)) == .noSuchLease)
     }
 
-    @Test("Leases go on, and watchers have to list anew")
+    @Test("Leases and the feed go on, but watchers have to list anew")
     func followers() throws {
         var harness = try ApplyHarness(coordinating: .enabled, then: Sample.put("b", "k"))
         let lease = try harness.grant()
@@ -37,7 +37,11 @@ import Testing
                 try reader.changes(ListChanges(after: seen.end, history: history), upTo: index)
             }
         }
-        #expect(try harness.changes().count == 1)
+        let kept = try reader.changes(ListChanges(after: nil), upTo: index)
+        #expect(Array(kept.changes.dropLast()) == seen.changes)
+        #expect(ChangeHistory.root(of: kept.history) == seen.history)
+        #expect(try reader.changes(ListChanges(after: seen.end, history: kept.history), upTo: index).changes.count == 1)
+        #expect(try reader.changeHistory()?.firstMilliseconds == seen.history >> 1)
     }
 
     @Test("A body stays lost until it is recovered or its object is gone")

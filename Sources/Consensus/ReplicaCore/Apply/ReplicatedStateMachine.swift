@@ -113,7 +113,7 @@ package struct ReplicatedStateMachine {
 
     /// Makes the state that a cluster's log begins behind. The commit must follow, synced.
     ///
-    /// A promotion passes on the version and the topology of the cluster that it supersedes.
+    /// A promotion passes on the version, the topology and the change feed of the cluster that it supersedes.
     ///
     /// - Precondition: the state belongs to no cluster; the genesis lies at the applied index, or is 1 on an empty state.
     package mutating func found(
@@ -127,8 +127,10 @@ package struct ReplicatedStateMachine {
         }
         term = Genesis.term
         self.genesis = genesis
-        metadata.endChangeHistory(in: transaction)
-        if version >= .changeFeed { metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction) }
+        if topology == nil { metadata.endChangeHistory(in: transaction) }
+        if version >= .changeFeed, !metadata.hasChangeHistory {
+            metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction)
+        }
         metadata.coordinates = version >= .coordination
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
@@ -318,6 +320,7 @@ package struct ReplicatedStateMachine {
                 if case .change = decoded.payload, state.version >= .offersAgain {
                     return .change(.failure(.tooFewHolders))
                 }
+                if state.version >= .sites { return .batch(decoded.payload.changes.map { _ in .failure(.tooFewHolders) }) }
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, .tooFewHolders, in: transaction, effects: &report.effects)
             }

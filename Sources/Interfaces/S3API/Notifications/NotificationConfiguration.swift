@@ -1,4 +1,5 @@
 package import Authorization
+import MetadataState
 package import NIOCore
 package import TextFormats
 
@@ -33,7 +34,9 @@ package struct NotificationConfiguration: Sendable, Equatable {
         }
 
         /// In the history that the feed has now. Another one has begun after this one, and all of it counts.
-        package func index(in history: UInt64) -> UInt64 { history == self.history ? index : 0 }
+        package func index(in history: UInt64) -> UInt64 {
+            ChangeHistory.root(of: history) == ChangeHistory.root(of: self.history) ? index : 0
+        }
     }
 
     package static let ruleCountMax = 100

@@ -172,8 +172,8 @@ package struct ChangeHistory: Hashable, Sendable {
     /// Another one after the state was replaced by a backup's, or belongs to another cluster: positions mean something else then.
     /// 0: there has been no change yet.
     package private(set) var id: UInt64
-    /// All changes since then were kept, whether they still are or not.
-    package let beginning: CommitPosition
+    /// All changes since then were kept, whether they still are or not. After a promotion, `start` may be earlier.
+    package private(set) var beginning: CommitPosition
     /// The first change that is kept can stand here.
     package var start: CommitPosition
     /// Of all records up to the last removal, for when none is left to tell.
@@ -190,6 +190,15 @@ package struct ChangeHistory: Hashable, Sendable {
         id = milliseconds << 1 | 1
     }
 
+    /// A promotion keeps the changes, but under another id, because a watcher may have seen some that were lost.
+    mutating func branch(from index: UInt64, random: UInt64) {
+        beginning = CommitPosition(index: index, offset: 0)
+        if id != 0 { id &+= (1 + random % 0xFFFF) << 48 }
+    }
+
+    /// The part of an id that promotions keep. It suffices for a position that is stored in the state, which cannot be ahead of it.
+    package static func root(of id: UInt64) -> UInt64 { id & 0xFFFF_FFFF_FFFF }
+
     private init(id: UInt64, beginning: CommitPosition, start: CommitPosition, byteCount: UInt64) {
         self.id = id
         self.beginning = beginning
@@ -198,7 +207,7 @@ package struct ChangeHistory: Hashable, Sendable {
     }
 
     /// When its first change was made, UTC.
-    package var firstMilliseconds: UInt64? { id == 0 ? nil : id >> 1 }
+    package var firstMilliseconds: UInt64? { id == 0 ? nil : Self.root(of: id) >> 1 }
 
     package func encode() -> [UInt8] {
         var bytes = [Self.layoutVersion]

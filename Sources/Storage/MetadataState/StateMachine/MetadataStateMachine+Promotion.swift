@@ -8,7 +8,7 @@ extension MetadataStateMachine {
     /// Revisions follow the clock in microseconds, so the new cluster's fencing tokens outrank the old one's for twelve days.
     private static let revisionGap: UInt64 = 1 << 40
 
-    /// Leaves the cluster, as `leaveCluster` does. The commit must follow, synced.
+    /// Leaves the cluster, but keeps the changes, since notifications may still be due. The commit must follow, synced.
     ///
     /// - Parameters:
     ///   - milliseconds: the time, UTC.
@@ -35,7 +35,12 @@ extension MetadataStateMachine {
         coordination?.lastRevision += Self.revisionGap
         try restartLeases(in: transaction)
         skip(to: forkIndex + Self.promotionGap)
-        try leaveCluster(in: transaction)
+        if var history = feed.history {
+            history.branch(from: appliedIndex + 1, random: lineage.high)
+            feed.history = history
+            transaction.put(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
+        }
+        try leaveCluster(keepingChanges: true, in: transaction)
     }
 
     @inline(never)

@@ -32,7 +32,7 @@ extension MetadataStateMachine {
     ///
     /// - Precondition: no batch is in progress.
     package mutating func leaveCluster<Transaction: KeyValueTransaction>(
-        in transaction: Transaction
+        keepingChanges: Bool = false, in transaction: Transaction
     ) throws(MetadataStoreFailure) {
         let prefix = KeySchema.replicationPrefix
         var records: [(key: [UInt8], contribution: StateDigest)] = []
@@ -54,7 +54,7 @@ extension MetadataStateMachine {
                 transaction.delete(key, in: KeySchema.system)
             }
         }
-        endChangeHistory(in: transaction)
+        if !keepingChanges { endChangeHistory(in: transaction) }
         finishBatch(in: transaction)
     }
 }

@@ -14,12 +14,14 @@ struct ReferenceFeed {
     /// The history after each entry, and the changes that the entry made; the genesis is the first.
     private var steps: [(history: ChangeHistory?, changes: [ListedChange])]
     /// Of all records of the current history.
-    private var byteCount: UInt64 = 0
+    private var byteCount: UInt64? = 0
 
     init(genesis: LogIndex, _ snapshot: InMemorySnapshot, tally: InvariantTally) throws(InvariantViolation) {
         let (history, changes) = try Self.read(snapshot, from: genesis, upTo: genesis)
         (self.genesis, self.tally) = (genesis, tally)
         steps = [(history, changes)]
+        // A promoted cluster goes on with its predecessor's records.
+        if let history, history.start < history.beginning { byteCount = nil }
     }
 
     /// The reference has applied an entry. Whoever follows the feed must now know what became of each object that the entry names.
@@ -36,10 +38,11 @@ struct ReferenceFeed {
             "at \(index), in cluster version \(version), there is \(history == nil ? "no" : "a") feed")
         guard history != nil else { return }
         for change in changes {
+            let expected = byteCount ?? change.record.precedingByteCount
             try ensure(
-                .equalChanges, change.record.precedingByteCount == byteCount,
-                "a change at \(index) follows \(change.record.precedingByteCount) bytes, not \(byteCount)")
-            byteCount += UInt64(change.record.encode().count)
+                .equalChanges, change.record.precedingByteCount == expected,
+                "a change at \(index) follows \(change.record.precedingByteCount) bytes, not \(expected)")
+            byteCount = expected + UInt64(change.record.encode().count)
         }
         for (old, new) in zip(before, try Self.tags(of: before.map(\.object), in: snapshot)) {
             var told = old.etag
@@ -80,7 +83,8 @@ struct ReferenceFeed {
         let reader = MetadataReader(snapshot, tier: .all)
         do throws(MetadataReadError) {
             guard let history = try reader.changeHistory() else { return (nil, []) }
-            let after = first.rawValue > history.start.index ? CommitPosition(index: first.rawValue - 1, offset: .max) : nil
+            let first = max(first.rawValue, history.beginning.index)
+            let after = first > history.start.index ? CommitPosition(index: first - 1, offset: .max) : nil
             var page = try reader.changes(ListChanges(after: after), upTo: last.rawValue)
             var changes = page.changes
             while !page.isLast {
