@@ -133,7 +133,6 @@ extension ReadOnlyBodyStore {
     func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
     func discard(_ ids: [BodyID]) async {}
     func takeHolders(of id: BodyID) -> [UInt64] { [] }
-    func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
     func makeBodyID() -> BodyID { BodyID(origin: 0, sequence: 0) }
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] { [] }

@@ -1,10 +1,30 @@
 """Large bodies between sites, on readers, and after a promotion that has lost some."""
 
+import contextlib
 import datetime
 import shutil
+import types
 
-from support.bodies import BLOCK_BYTES, bodies, content, get, metric, put, self_describing, status, wait_for_same_bodies
+from support.admin import ask
+from support.bodies import (
+    BLOCK_BYTES,
+    PiecewisePut,
+    bodies,
+    content,
+    flip_block,
+    get,
+    half_written,
+    metric,
+    put,
+    self_describing,
+    status,
+    wait_for_no_bodies,
+    wait_for_same_bodies,
+)
+from support.clients import make_client
 from support.cluster import wait_until
+from support.outside import place, stores_section
+from support.receiver import Receiver, notify
 
 MIB = 1 << 20
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -18,6 +38,15 @@ def store(node, key, number, size=300_000):
 
 def file_of(node, body):
     return next(path for path in bodies(node).values() if content(path) == body)
+
+
+def promote(cluster, survivors):
+    """Returns the preview."""
+    wait_until(lambda: not any(node.is_ready() for node in survivors), 30, lambda: "the standby site to miss its leader")
+    command = ("site", "promote", "--survivors", ",".join(str(node.number) for node in survivors))
+    preview = cluster.run(*command, node=survivors[0])
+    cluster.run(*command, "--accept-loss", node=survivors[0])
+    return preview
 
 
 def test_a_body_enters_a_standby_site_once(own_sites):
@@ -59,8 +88,73 @@ def test_a_reader_keeps_no_bodies_and_reads_through_its_cache(own_sites):
     cluster.wait_until_ready(nodes=[*members[1:], reader])
     after = store(reader, "after", 4)
     assert get(reader, "/files/after").body == after
-    assert bodies(reader) == {}
+    wait_for_no_bodies([reader])
     assert status(reader)["missing"] == 0
+
+
+def test_uploads_outlast_a_switch_to_nodes_that_were_not_sent_them(own_sites):
+    cluster = own_sites(voters={"east": 2}, standby={"west": 2}).start()
+    members, reader = list(cluster.nodes), cluster.join("east", role="reader")
+    assert put(reader, "/files", b"").status == 200
+    body = self_describing(1, 2 * MIB)
+    with PiecewisePut(members[0], "/files/0", len(body)) as first, PiecewisePut(reader, "/files/1", len(body)) as second:
+        for upload in (first, second):
+            upload.send(body[:-1])
+        wait_until(lambda: len(half_written(members[1])) == 2, 30, lambda: "both uploads to begin")
+        cluster.run("site", "switch", "--to", "west")
+        for upload in (first, second):
+            upload.send(body[-1:])
+            assert upload.reply().status == 200
+    assert [len(bodies(node)) for node in cluster.site("west")] == [2, 2]
+    assert [get(reader, f"/files/{key}").body for key in range(2)] == [body, body]
+    wait_for_no_bodies([reader])
+
+
+def test_a_promoted_site_delivers_the_notifications_that_were_due(own_sites):
+    with contextlib.closing(Receiver()) as receiver:
+        cluster = own_sites(voters={"east": 1}, standby={"west": 1}, extra=receiver.configuration).start()
+        east, west = cluster.nodes
+        assert put(east, "/files", b"").status == 200
+        store(east, "before-the-rule", 0, 100)
+        s3 = make_client(types.SimpleNamespace(s3_url=f"http://127.0.0.1:{east.s3_port}"))
+        s3.put_bucket_notification_configuration(Bucket="files", NotificationConfiguration=notify("s3:ObjectCreated:*"))
+        receiver.is_failing = True
+        store(east, "due", 1, 100)
+        cluster.wait_until_equal()
+        east.kill()
+        promote(cluster, [west])
+        receiver.is_failing = False
+        store(west, "new", 2, 100)
+        receiver.wait_for([("ObjectCreated:Put", "due"), ("ObjectCreated:Put", "new")], 60)
+
+
+def test_a_promoted_site_deletes_inherited_copies_only_once_the_old_claim_is_dropped(own_sites, outside):
+    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+    cluster = own_sites(voters={"east": 1}, standby={"west": 1}, extra=extra).start()
+    east, west = cluster.nodes
+    assert put(east, "/files", b"").status == 200
+    place(east, "files", outside.name)
+    kept, needed = store(east, "kept", 0), outside.copies()
+    store(east, "deleted", 1)
+    owner = min(wait_until(lambda: outside.keys("-cluster-"), 60, outside.keys))
+    cluster.wait_until_equal()
+    west.kill()
+    store(east, "lost", 2)
+    assert east.client().request("DELETE", "/files/kept").status == 204
+    east.kill()
+    inherited = outside.copies()
+    wait_until(west.start().status, 30, west.log)
+    promote(cluster, [west])
+
+    store(west, "own", 3)
+    for key in ("deleted", "own"):
+        assert west.client().request("DELETE", f"/files/{key}").status == 204
+    wait_until(lambda: outside.copies() <= inherited, 60, outside.copies)
+    assert len(outside.copies()) == 3
+    claim = {"name": owner[owner.index("cluster-") :].partition(".")[0]}
+    wait_until(lambda: ask(west, "POST", "/claims/drop", claim)[0] == 200, 60, lambda: ask(west, "POST", "/claims/drop", claim))
+    wait_until(lambda: outside.copies() == needed, 60, outside.keys)
+    assert get(west, "/files/kept").body == kept
 
 
 def test_only_what_no_survivor_has_is_lost(own_sites):
@@ -81,12 +175,9 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
     east.kill()
     for node, half in zip(west, halves, strict=True):
         file_of(node, half).unlink()
-        place = file_of(node, new)
-        place.unlink()
-    wait_until(lambda: not any(node.is_ready() for node in west), 30, lambda: "the standby site to miss its leader")
-    promote = ("site", "promote", "--survivors", ",".join(str(node.number) for node in west))
-    assert "report" in cluster.run(*promote, node=west[0])
-    cluster.run(*promote, "--accept-loss", node=west[0])
+        path = file_of(node, new)
+        path.unlink()
+    assert "report" in promote(cluster, west)
 
     def wait_for_lost(count):
         wait_until(lambda: all(status(node).get("lost", 0) == count for node in west), 60, lambda: f"{count} lost bodies")
@@ -106,7 +197,15 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
     cluster.run("bucket", "rewind", "--bucket", "files", "--to", moment, "--yes", node=west[0])
     assert get(west[0], "/files/report").body == old
 
-    shutil.move(file_of(east, new), place)
+    # The damage keeps the only holder from passing the body on.
+    found = file_of(east, new)
+    flip_block(found, 1)
+    shutil.move(found, path)
+    for node in west:
+        code, answer = ask(node, "DELETE", f"/metadata/nodes/{west[1].number}")
+        assert code == 409
+        assert "marked as lost" in str(answer)
+    flip_block(path, 1)
     wait_for_lost(0)
     wait_for_same_bodies(west, 5)
     assert get(west[0], "/files/report", query=f"versionId={version}").body == new

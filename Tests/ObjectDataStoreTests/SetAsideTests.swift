@@ -22,7 +22,7 @@ import Testing
             #expect(try await store.sweep { $0.map { _ in false } }.foreignNameCount == 0)
 
             let kept = try ids.map {
-                try fixture.disk.exists(ObjectDataStore.path(of: $0, in: StoreFixture.root + "/set-aside"))
+                try fixture.disk.exists("\(StoreFixture.root)/set-aside/\(ObjectDataStore.Directory(of: $0))/\($0)")
             }
             #expect(kept == [true, true, false])
             #expect(try fixture.bodyPaths().isEmpty)

@@ -48,7 +48,8 @@ extension BodyExchange {
 
     /// From now on, no file is deleted that the newest view needs.
     func follow(_ publication: EnginePublication) {
-        store.keepFiles { id in
+        store.keepFiles { [ledger] id in
+            if ledger.withState({ $0.isReader }) { return false }
             guard let view = try? publication.view() else { return true }
             if view.outside == nil { return false }
             return (try? MetadataReader(view.snapshot, tier: .all).needsFile(of: id)) ?? true

@@ -119,11 +119,10 @@ extension BodyExchange {
         }
     }
 
-    /// The members of now, and those of them that have the body: its first block is read from each.
-    func holders(of body: StoredBody) async -> (Configuration, [NodeID]) {
-        let configuration = await members()
-        let holders = await withTaskGroup(of: NodeID?.self) { group in
-            for member in configuration.members {
+    /// Those of the members that have the body: its first block is read from each.
+    func holders(of body: StoredBody, among members: [NodeID]) async -> [NodeID] {
+        await withTaskGroup(of: NodeID?.self) { group in
+            for member in members {
                 group.addTask { [self] in await holds(body, member) ? member : nil }
             }
             var holders: [NodeID] = []
@@ -132,7 +131,6 @@ extension BodyExchange {
             }
             return holders.sorted()
         }
-        return (configuration, holders)
     }
 
     private func holds(_ body: StoredBody, _ member: NodeID) async -> Bool {

@@ -24,8 +24,31 @@ extension BodyKeeper {
         (try? await reading { try MetadataReader($0.snapshot, tier: .all).isLost(id) }) ?? false
     }
 
-    private func lostBodies(after last: BodyID?) async throws -> [StoredBody] {
-        try await reading { try MetadataReader($0.snapshot, tier: .all).lostBodies(after: last, countMax: Self.batchCount) }
+    /// Goes through the marked bodies while `visit` returns true. - Returns: whether it has seen all.
+    @discardableResult
+    private func forEachLostPage(_ visit: ([StoredBody]) async -> Bool) async -> Bool {
+        var last: BodyID?
+        while !Task.isCancelled {
+            let page = try? await reading { [last] in
+                try MetadataReader($0.snapshot, tier: .all).lostBodies(after: last, countMax: Self.batchCount)
+            }
+            if page?.isEmpty == true { return true }
+            guard let page, await visit(page) else { break }
+            last = page.last?.id
+        }
+        return false
+    }
+
+    /// False for a node that does not answer, or no dead node could be replaced while a body is lost.
+    package func hasLostBodies(on node: NodeID) async -> Bool {
+        guard await exchange.members().members.contains(node) else { return false }
+        var hasSome = false
+        await forEachLostPage { page in
+            guard let present = await exchange.files(page.map(\.id), on: node) else { return false }
+            hasSome = present.contains(true)
+            return !hasSome
+        }
+        return hasSome
     }
 
     // MARK: Recovering
@@ -35,17 +58,20 @@ extension BodyKeeper {
         var failureCount = 0
         while !Task.isCancelled {
             var (count, isDone) = (0, true)
-            var last: BodyID?
-            while !Task.isCancelled, let page = try? await lostBodies(after: last) {
-                guard let end = page.last else {
-                    lostCount.store(count, ordering: .relaxed)
-                    break
+            // Counting goes first, because sending may take hours.
+            let isCounted = await forEachLostPage { page in
+                count += page.count
+                return true
+            }
+            if isCounted { lostCount.store(count, ordering: .relaxed) }
+            if count > 0 {
+                await forEachLostPage { page in
+                    if await !recover(page) { isDone = false }
+                    return true
                 }
-                (count, last) = (count + page.count, end.id)
-                if await !recover(page) { isDone = false }
             }
             failureCount = isDone ? 0 : min(failureCount + 1, 120)
-            try? await Task.sleep(for: .milliseconds(settings.recoveryMilliseconds * (1 + failureCount) + count))
+            try? await Task.sleep(for: .milliseconds(settings.recoveryMilliseconds * (1 + failureCount) + count / 10))
         }
     }
 
@@ -56,29 +82,35 @@ extension BodyKeeper {
         if found.isEmpty { return true }
         guard await !exchange.members().voters.isEmpty else { return false }
         let keepers = await exchange.keepers(of: found.map(\.id), asOf: 0)
-        let ids = await withTaskGroup(of: BodyID?.self, returning: [BodyID].self) { group in
-            var ids: [BodyID] = []
-            for place in found.indices {
-                if place >= Self.sendCountMax, case let id?? = await group.next() { ids.append(id) }
+        var idsByHolders: [[UInt64]: [BodyID]] = [:]
+        await withTaskGroup(of: (BodyID, [UInt64]?).self) { group in
+            for (place, body) in found.enumerated() {
+                if place >= Self.sendCountMax, case (let id, let holders?)? = await group.next() {
+                    idsByHolders[holders, default: []].append(id)
+                }
                 group.addTask { [self] in
-                    if keepers[place] != nil { return found[place].id }
-                    return await sendLost(found[place]) ? found[place].id : nil
+                    if let holders = keepers[place] { return (body.id, holders) }
+                    return (body.id, await sendLost(body)?.map(\.rawValue))
                 }
             }
-            for await case let id? in group { ids.append(id) }
-            return ids
+            for await case (let id, let holders?) in group { idsByHolders[holders, default: []].append(id) }
         }
-        guard !ids.isEmpty, await commit(.recoverBodies(ids)) else { return false }
-        logger.notice("lost bodies were recovered", metadata: ["count": "\(ids.count)"])
-        return ids.count == found.count
+        var count = 0
+        for (holders, ids) in idsByHolders {
+            guard await commit(.recoverBodies(ids), holders) else { break }
+            count += ids.count
+        }
+        if count > 0 { logger.notice("lost bodies were recovered", metadata: ["count": "\(count)"]) }
+        return count == found.count
     }
 
-    private func sendLost(_ body: StoredBody) async -> Bool {
-        do throws(EngineError) { return try await exchange.sendFile(of: body, .majority) != nil } catch {
+    /// - Returns: its holders.
+    private func sendLost(_ body: StoredBody) async -> [NodeID]? {
+        do throws(EngineError) { return try await exchange.sendFile(of: body, .majority) } catch {
             if !Task.isCancelled {
                 logger.warning("failed to recover a lost body", metadata: ["body": "\(body.id)", "error": "\(error)"])
             }
-            return false
+            return nil
         }
     }
 

@@ -54,7 +54,7 @@ extension BodyKeeper {
                 return .references(bodies, index)
             case .listOrphans(let isFirst): return try await listOrphans(isFirst: isFirst, &passes)
             case .abandon(let ids):
-                guard await commit(.abandonBodies(ids)) else { return .failed }
+                guard await commit(.abandonBodies(ids), []) else { return .failed }
                 counts.withLock { $0.abandonedBodies += UInt64(ids.count) }
                 logger.info("deleting the bodies of uploads that never completed", metadata: ["count": "\(ids.count)"])
             case .fetch(let bodies): return await fetch(bodies)

@@ -28,13 +28,13 @@ package final class BodyKeeper: BodyFallback {
     /// Said once for each time that it is so.
     let lacksSpace = Mutex(false)
     /// Puts an operation into the log. - Returns: whether it was applied.
-    let commit: @Sendable (MetadataChange) async -> Bool
+    let commit: @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     let lostCount = Atomic(0)
     private let work = Mutex<(tasks: [Task<Void, Never>], timer: RepeatedTask)?>(nil)
 
     package init(
         _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
-        onReport: @escaping @Sendable (BodyReport) -> Void, commit: @escaping @Sendable (MetadataChange) async -> Bool
+        onReport: @escaping @Sendable (BodyReport) -> Void, commit: @escaping @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     ) {
         self.exchange = exchange
         ledger = exchange.ledger

@@ -21,7 +21,7 @@ final class PeerBodyReader: StoredBodyReader {
         let end = min(body.length, BodyFormat.blockCount(length: offset + UInt64(min(maxByteCount, pieceMax))) * block)
         var bytes: ByteBuffer
         do throws(BodyFailure) { bytes = try await fetch(body, at: start, byteCount: min(Int(end - start), pieceMax)) } catch {
-            if await keeper.isLost(body.id) { throw BodyStoreError(reported: .lostBody, isLoss: true) }
+            if error != .busy, await keeper.isLost(body.id) { throw BodyStoreError(reported: .lostBody, isLoss: true) }
             let reported = EngineError(
                 error == .damaged ? .corruption : .unavailable, "no member can send the body \(body.id): \(error)")
             throw BodyStoreError(reported: reported, isLoss: error == .missing || error == .damaged)

@@ -32,11 +32,11 @@ package final class ReplicatedBodyStore: BodyStore {
 
     /// A writer for a restore, which asks the members for their bodies itself. `id` is nil for a new body.
     package func makeWriter(restoring id: BodyID?) async throws(EngineError) -> any ObjectBodyWriter {
-        try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { _, _ in }
+        try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { [self] id, _ in settle([id]) }
     }
 
     package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
-        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: id) { _, _ in }
+        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: id) { [self] id, _ in settle([id]) }
     }
 
     package func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
@@ -61,8 +61,24 @@ package final class ReplicatedBodyStore: BodyStore {
 
     package func takeHolders(of id: BodyID) -> [UInt64] { holders.withLock { $0.removeValue(forKey: id) } ?? [] }
 
-    package func findHolders(of body: StoredBody) async -> [UInt64]? {
-        let (configuration, nodes) = await keeper.exchange.holders(of: body)
+    /// The nodes that hold all of these now, or nil if they are no quorum.
+    package func findHolders(of bodies: [StoredBody]) async -> [UInt64]? {
+        let configuration = await keeper.exchange.members()
+        var nodes = configuration.members.filter { configuration.hasVoter($0) }
+        for body in bodies { nodes = await keeper.exchange.holders(of: body, among: nodes) }
         return configuration.isQuorum(holders: nodes) ? nodes.map(\.rawValue) : nil
+    }
+
+    /// Sends new bodies to all current voters, from this node's files. - Returns: whether each has reached a quorum.
+    package func resend(_ bodies: [StoredBody]) async -> Bool {
+        for body in bodies {
+            guard (try? await keeper.exchange.sendFile(of: body, requirement)) != nil else { return false }
+        }
+        return true
+    }
+
+    /// These new bodies will not be sent again, so a reader no longer needs their files.
+    package func settle(_ ids: [BodyID]) {
+        if !keepsFiles { Task { await keeper.store.delete(ids) } }
     }
 }

@@ -137,8 +137,6 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         guard let holders else {
             throw EngineError(.unavailable, "the connections to other nodes keep breaking while the body is sent")
         }
-        // A reader needed its file only to send it again.
-        if exchange.isReader { await exchange.store.delete([local.id]) }
         onFinish(local.id, holders)
         state.withLock { $0.hasEnded = true }
         return body

@@ -168,7 +168,7 @@ extension ReplicatedMetadataEngine {
         let end = ContinuousClock.now + timeout
         while true {
             let left = max(.zero, end - .now)
-            let outcome = await engine.node.ask(command, timeoutMilliseconds: UInt64(left.milliseconds))
+            let outcome = await engine.ask(command, timeoutMilliseconds: UInt64(left.milliseconds))
             switch outcome {
             case .done, .snapshot, .verified, .joined: return outcome
             case .refused(.notLeader) where left > .zero && !Task.isCancelled: try? await Task.sleep(for: .milliseconds(50))

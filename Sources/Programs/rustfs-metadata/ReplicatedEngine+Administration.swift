@@ -22,7 +22,7 @@ extension ReplicatedEngine: ClusterAdministration {
     }
 
     package func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {
-        await node.ask(command, timeoutMilliseconds: timeoutMilliseconds)
+        await ask(command, timeoutMilliseconds: timeoutMilliseconds)
     }
 
     package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? {

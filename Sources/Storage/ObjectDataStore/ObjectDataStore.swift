@@ -11,7 +11,7 @@ import Synchronization
 /// cannot hit another body. What rots is put right from another node's copy: a block in place, the file by replacing it. All file work runs on the thread pool; calls may come from any executor and suspend.
 package final class ObjectDataStore: Sendable {
     let layout: StoreLayout
-    package let fileSystem: any FileSystem
+    let fileSystem: any FileSystem
     let logger: Logger
     /// The origin of every body that this start of the store writes.
     package let origin: UInt64
@@ -47,10 +47,6 @@ package final class ObjectDataStore: Sendable {
         let start = try StartCounter(layout: layout, fileSystem: fileSystem, beginning: beginning).countStart()
         origin = UInt64(node) << 48 | start
     }
-
-    package var root: String { layout.root }
-
-    package static func path(of id: BodyID, in root: String) -> String { StoreLayout(root: root).body(id) }
 
     /// An id that no body has had.
     package func makeID() -> BodyID { BodyID(origin: origin, sequence: nextSequence.add(1, ordering: .relaxed).oldValue) }

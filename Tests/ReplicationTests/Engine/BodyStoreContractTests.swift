@@ -35,13 +35,31 @@ struct BodyStoreContractTests {
         }
     }
 
-    @Test("Holders are handed over once, and can be found again", arguments: Kind.allCases)
+    @Test("Holders are handed over once", arguments: Kind.allCases)
     func holders(_ kind: Kind) async throws {
         try await withStore(kind) { store in
             let body = try await write(content, to: store)
             #expect(store.takeHolders(of: body.id) == kind.holders)
             #expect(store.takeHolders(of: body.id).isEmpty)
-            #expect(await store.findHolders(of: body) == kind.holders)
+        }
+    }
+
+    @Test("A transaction whose bodies have no known holder in common is offered again")
+    func transaction() async throws {
+        try await withEngine(.replicatedFiles) { engine in
+            while (engine as? ReplicatedEngine)?.node.clusterVersion != .newest { try await Task.sleep(for: .milliseconds(10)) }
+            let (store, owner) = (engine.bodies, Owner(canonicalID: "o", displayName: "O"))
+            _ = try await engine.write(CreateBucket(name: "bucket", owner: owner, location: ""))
+            let bodies = [try await write(content, to: store), try await write(content, to: store)]
+            _ = store.takeHolders(of: bodies[0].id)
+            let changes: [MetadataChange] = try bodies.map { body in
+                .putObject(
+                    PutObject(
+                        bucket: BucketReference(name: "bucket", requiredOwner: nil), key: try ObjectKey(Array("\(body.id)".utf8)),
+                        body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: owner))
+            }
+            if case .refused(_, let error) = try await engine.commit(changes) { throw error }
+            for body in bodies { #expect(try await !isLost(body, in: store)) }
         }
     }
 

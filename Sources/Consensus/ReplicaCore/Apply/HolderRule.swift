@@ -8,11 +8,14 @@ extension ReplicatedStateMachine {
         configuration.isQuorum(holders: operation.bodyHolders.map { NodeID($0) }) || !operation.payload.needsHolders
     }
 
-    /// The same rule for bodies that move back from an outside store, before their copies are released.
+    /// The same rule for bodies that move back from an outside store, before their copies are released, and for lost bodies.
     func refusalToReturn(_ operation: MetadataOperation) -> EngineError? {
         func lacksHolders(_ change: MetadataChange) -> Bool {
-            guard case .outside(.finishReturn(_, _, let holders)) = change else { return false }
-            return !configuration.isQuorum(holders: holders.map { NodeID($0) })
+            switch change {
+            case .outside(.finishReturn(_, _, let holders)): !configuration.isQuorum(holders: holders.map { NodeID($0) })
+            case .recoverBodies: !configuration.isQuorum(holders: operation.bodyHolders.map { NodeID($0) })
+            default: false
+            }
         }
         switch operation.payload {
         case .change(let change): return lacksHolders(change) ? .tooFewHolders : nil

@@ -24,8 +24,6 @@ package protocol BodyStore: AnyObject, Sendable {
     /// The nodes that hold a new body, for the operation that names it; a second call returns none. In a cluster they must form
     /// a quorum (`areBodiesDurable`). A single node reports none.
     func takeHolders(of id: BodyID) -> [UInt64]
-    /// Looks for the holders again after the log has refused them. Returns nil while they are still too few.
-    func findHolders(of body: StoredBody) async -> [UInt64]?
 
     /// An id that no body has had.
     func makeBodyID() -> BodyID

@@ -48,8 +48,6 @@ final class FileBodyStore: BodyStore {
 
     func takeHolders(of id: BodyID) -> [UInt64] { [] }
 
-    func findHolders(of body: StoredBody) async -> [UInt64]? { [] }
-
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
         let answers = try? await files.keeps(ids)
         return ids.indices.map { answers?[$0] == true ? [] : nil }

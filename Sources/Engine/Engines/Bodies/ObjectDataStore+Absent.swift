@@ -13,13 +13,16 @@ extension ObjectDataStore {
         var next: BodyID?
         repeat {
             let page = try MetadataReader(state, tier: .all).localBodies(after: next, recordCountMax: 1000)
-            absent += try page.bodies.map(\.id).filter { try !fileSystem.exists(path(of: $0, in: root)) }
+            // A listing answers for up to 256 bodies, and reads none of their inodes.
+            for (directory, ids) in Dictionary(grouping: page.bodies.map(\.id), by: { Directory(of: $0) }) {
+                var names: Set<String> = []
+                do throws(FileSystemError) { names = Set(try fileSystem.list("\(root)/\(directory)")) } catch {
+                    guard error.code == .notFound else { throw error }
+                }
+                absent += ids.filter { !names.contains($0.description) }
+            }
             next = page.next
         } while next != nil
         return absent
-    }
-
-    package func absentBodies(of state: some KeyValueReader) throws -> [BodyID] {
-        try Self.absentBodies(of: state, in: root, fileSystem: fileSystem)
     }
 }

@@ -2,35 +2,80 @@ import BodyIdentity
 import BodyReplication
 import Engines
 import MetadataState
-import ReplicaCore
+import Raft
+package import ReplicaCore
 
-/// A body whose holders are no quorum any more when the operation that refers to it is applied: members have changed since it was
-/// written.
+/// Keeps bodies on a quorum while the members change.
 extension ReplicatedEngine {
     private static let offerMilliseconds: UInt64 = 50
+    private static let resendCountMax = 3
 
-    /// Proposes the write again, as soon as a quorum of the members of now has the body. The slower nodes mostly have it by then.
+    /// Proposes a write together with the nodes that hold all of its bodies.
+    func proposeWithHolders(
+        _ payload: MetadataOperation.Payload, _ level: WriteLevel, milliseconds: UInt64,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) {
+        let named = payload.changes.compactMap { $0.storedBody }.filter { !$0.id.isBornOutside }
+        let each = named.map { replicatedBodies.takeHolders(of: $0.id) }
+        let holders = (each.first ?? []).filter { node in each.allSatisfy { $0.contains(node) } }
+        let deadline = BootClock.now.adding(milliseconds: milliseconds)
+        // Earlier versions release the bodies of a transaction that they refuse.
+        let mayOfferAgain = if case .change = payload { true } else { node.clusterVersion >= .sites }
+        let finish: @Sendable (Result<MetadataOutcome?, EngineError>) -> Void = { [replicatedBodies] result in
+            replicatedBodies.settle(named.map(\.id))
+            completion(result)
+        }
+        propose(payload, level, holders: holders, milliseconds: milliseconds) { [self] result in
+            guard mayOfferAgain, result.isMissingHolders else { return finish(result) }
+            Task { finish(await offerAgain(payload, naming: named, level, until: deadline)) }
+        }
+    }
+
+    /// Brings the bodies to a quorum of the current voters, and proposes the write again. No node would fetch them by itself,
+    /// because nothing refers to them yet.
     ///
     /// - Returns: `tooFewHolders` if there was no quorum until the deadline.
-    func offerAgain(
-        _ payload: MetadataOperation.Payload, referringTo body: StoredBody, _ level: WriteLevel, until deadline: ClockReading
+    private func offerAgain(
+        _ payload: MetadataOperation.Payload, naming named: [StoredBody], _ level: WriteLevel, until deadline: ClockReading
     ) async -> Result<MetadataOutcome?, EngineError> {
+        var (deadline, resendCount) = (deadline, 0)
         while case let left = deadline.milliseconds(since: BootClock.now), left > 0 {
-            if let holders = await bodies.findHolders(of: body) {
+            if let holders = await replicatedBodies.findHolders(of: named) {
                 let result = await withCheckedContinuation { caller in
                     propose(payload, level, holders: holders, milliseconds: left) { caller.resume(returning: $0) }
                 }
                 guard result.isMissingHolders else { return result }
+            } else if resendCount < Self.resendCountMax {
+                resendCount += 1
+                // Like the first transfer, this one may take longer than the timeout.
+                if await replicatedBodies.resend(named) { deadline = BootClock.now.adding(milliseconds: left) }
             }
             try? await Task.sleep(for: .milliseconds(Self.offerMilliseconds))
         }
         return .failure(.tooFewHolders)
     }
+
+    /// As `RaftNode.ask`, but keeps a node that has bodies which are marked as lost. The leader does not count those. Only a
+    /// promotion adds marks, so the answer still holds when the command is carried out.
+    package func ask(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {
+        switch command {
+        case .remove(let leaver, isForced: false), .replace(let leaver, _, _), .leave(let leaver):
+            guard await keeper.hasLostBodies(on: leaver) else { break }
+            let reason = "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
+            return .refused(.because(.conflict, reason))
+        default: break
+        }
+        return await node.ask(command, timeoutMilliseconds: timeoutMilliseconds)
+    }
 }
 
 extension Result<MetadataOutcome?, EngineError> {
-    /// The write was refused, and its body is still where it was.
-    var isMissingHolders: Bool {
-        if case .success(.change(.failure(.tooFewHolders))?) = self { true } else { false }
+    /// The write was refused for want of holders.
+    fileprivate var isMissingHolders: Bool {
+        switch self {
+        case .success(.change(.failure(.tooFewHolders))?): true
+        case .success(.batch(let results)?): if case .failure(.tooFewHolders)? = results.first { true } else { false }
+        default: false
+        }
     }
 }

@@ -55,6 +55,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     package let keeper: BodyKeeper
     /// Replaces the state of the cluster by that of a snapshot file.
     package let restorer: SnapshotRestorer
+    let replicatedBodies: ReplicatedBodyStore
     private let files: NodeBodies
     package let keyValuePath: String
     package let fileSystem: any FileSystem
@@ -86,9 +87,10 @@ package final class ReplicatedEngine: CoordinatedEngine {
         keeper = BodyKeeper(
             node.bodies, publication: node.publication, settings: configuration.bodyKeeper,
             onReport: { node.post(.event(.bodies($0))) }
-        ) { change in
+        ) { change, holders in
             guard node.clusterVersion >= MetadataOperation.Payload.change(change).neededVersion else { return false }
-            let operation = stamp.operation(.change(change))
+            var operation = stamp.operation(.change(change))
+            operation.bodyHolders = holders
             let outcome: ProposalOutcome = await withCheckedContinuation { caller in
                 node.propose(operation.encoded, level: .majority, timeoutMilliseconds: timeout) { caller.resume(returning: $0) }
             }
@@ -96,6 +98,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
             return false
         }
         let bodies = ReplicatedBodyStore(keeper, requirement: configuration.writeLevel == .all ? .all : .majority)
+        replicatedBodies = bodies
         restorer = SnapshotRestorer(node, bodies: bodies, keyValuePath: path, fileSystem: fileSystem, logger: logger)
         publication = node.publication
         deadlines = DeadlineClock(node.publication, clock: configuration.clock())
@@ -175,23 +178,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
             return completion(.failure(.olderMembers))
         }
         let level = consistency == .eventual ? .eventual : writeLevel
-        guard case .change(let change) = payload, let body = change.storedBody else {
-            return propose(payload, level, holders: holdersOfAll(payload), milliseconds: timeout, completion: completion)
-        }
-        let deadline = BootClock.now.adding(milliseconds: timeout)
-        propose(payload, level, holders: bodies.takeHolders(of: body.id), milliseconds: timeout) { [self] result in
-            guard result.isMissingHolders else { return completion(result) }
-            Task { completion(await offerAgain(payload, referringTo: body, level, until: deadline)) }
-        }
-    }
-
-    /// The nodes that hold every local body of a transaction.
-    private func holdersOfAll(_ payload: MetadataOperation.Payload) -> [UInt64] {
-        guard case .transaction(let changes) = payload else { return [] }
-        let holders = changes.compactMap { $0.storedBody }.filter { !$0.id.isBornOutside }.map {
-            Set(bodies.takeHolders(of: $0.id))
-        }
-        return (holders.dropFirst().reduce(holders.first ?? []) { $0.intersection($1) }).sorted()
+        guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
+        proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
     }
 
     func propose(

@@ -1,6 +1,6 @@
 import BodyIdentity
 
-/// Says that a quorum holds bodies which a promotion has marked as lost.
+/// Says that a quorum holds bodies which a promotion has marked as lost. The operation names the holders.
 struct RecoverBodies: Sendable {
     /// At most `MetadataOperation.batchCountMax`.
     let ids: [BodyID]
