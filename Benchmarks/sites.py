@@ -5,6 +5,7 @@
 
 import argparse
 import contextlib
+import functools
 import json
 import math
 import os
@@ -21,17 +22,20 @@ from pathlib import Path
 from typing import Any
 
 from arguments import amount, positive, scratch_directory, some_of
-from figures import ROOT, SERVER, Figures, load, say
+from figures import MIB, ROOT, SERVER, Figures, load, say
 from object_load import ObjectLoad, object_load
 from support.balancing import HAProxy, add_s3_settings, drain_settings, ports_of, slow_disk
+from support.bodies import bodies
 from support.cluster import Node, wait_until
 from support.sites import ADMIN_BINARY, NODE_COUNT_MAX, Sites
+from two_sites import ROUND_TRIP_MS, TwoSites
 
-ROUND_TRIP_MS = 80
 WAIT_SECONDS = 120
-STANDBY_RATE, BACKGROUND_RATE = 5000, 500
-OBJECT_BYTES, HOT_KEYS = 256, 10_000
+BACKGROUND_RATE = 500
+OBJECT_BYTES, HOT_KEYS = 256, 1000
 REPLACE_AFTER_SECONDS = 5
+# The bytes of each body, the number of bodies, and the clients that upload them.
+BODY_LOADS = ((256 * MIB, 1, 1), (16 * MIB, 16, 4), (MIB // 4, 512, 16))
 # The latency has recovered once it stays low for this many windows of one second.
 CALM_WINDOWS = 5
 TENANT = {"access_key": "small-tenant", "secret_key": "small-tenant-secret"}
@@ -60,12 +64,21 @@ def insist(action: Callable[[], object]) -> None:
 
 def steady_writes(targets: Sequence[int], rate: int, seconds: float) -> dict[str, float]:
     """s3-load counts latency from when a request was due, so a stall is not hidden by the requests that it holds back."""
-    return dict(load("put", *targets, rate=rate, seconds=seconds, keys=math.ceil(rate * (seconds + 1)), size=OBJECT_BYTES))
+    # With this many connections, the rate holds while requests take up to 200 ms.
+    connections, keys = math.ceil(rate / 5), math.ceil(rate * (seconds + 1))
+    return dict(load("put", *targets, connections=connections, rate=rate, seconds=seconds, keys=keys, size=OBJECT_BYTES))
 
 
 def background(kind: str, targets: Sequence[int], clients: int = 24, rate: int = BACKGROUND_RATE) -> ObjectLoad:
     """Runs until it is stopped. Every failed attempt counts in `errors`, and is repeated after a second."""
     return ObjectLoad(kind, targets, clients=clients, rate=rate, keys=HOT_KEYS, size=OBJECT_BYTES, random=True, retries=WAIT_SECONDS)
+
+
+def stop(running: ObjectLoad) -> dict[str, float]:
+    figures = running.stop()
+    if running.first_error:
+        say(f"   the first failure: {running.first_error}")
+    return figures
 
 
 @contextlib.contextmanager
@@ -75,10 +88,7 @@ def traffic(targets: Sequence[int], results: list[dict[str, float]]) -> Iterator
         time.sleep(1)
         yield
         time.sleep(2)
-        for each in (writes, reads):
-            results.append(each.stop())
-            if each.first_error:
-                say(f"   the first failure: {each.first_error}")
+        results += [stop(writes), stop(reads)]
 
 
 def lag_seconds(leader: Node, standbys: Sequence[Node]) -> float:
@@ -101,18 +111,20 @@ class Bench:
         self.figures = Figures()
 
     @contextlib.contextmanager
-    def cluster(self, objects: int = HOT_KEYS, s3: str = "", environment: dict[str, str] | None = None, **layout: Any) -> Iterator[Sites]:
+    def cluster(
+        self, objects: int = HOT_KEYS, s3: str = "", environment: dict[str, str] | None = None, layout: Callable[..., Sites] = Sites
+    ) -> Iterator[Sites]:
         """Three voters in the site east, with a filled bucket. Only node 1 gets the `environment`."""
         with (
             tempfile.TemporaryDirectory(dir=self.directory) as directory,
-            contextlib.closing(Sites(directory, extra="log: {level: warning}\n", **layout)) as cluster,
+            contextlib.closing(layout(directory, security={}, extra="log: {level: warning}\n")) as cluster,
         ):
             add_s3_settings(cluster, s3)
-            cluster.node(1).environment = environment or {}
+            cluster.node(1).environment.update(environment or {})
             try:
                 leader = ports([cluster.start().wait_for_leader()])
                 object_load("create", leader)
-                object_load("put", leader, clients=128, keys=objects, size=OBJECT_BYTES, retries=3)
+                object_load("put", leader, clients=min(objects, 1000), keys=objects, size=OBJECT_BYTES, retries=3)
                 cluster.wait_until_equal(WAIT_SECONDS)
                 yield cluster
             except (AssertionError, RuntimeError):
@@ -120,8 +132,13 @@ class Bench:
                     say(f"-- node {node.number}\n{node.log()[-1000:]}")
                 raise
 
-    def two_sites(self, objects: int = HOT_KEYS) -> contextlib.AbstractContextManager[Sites]:
-        return self.cluster(objects, standby={"west": 3}, round_trip_ms=ROUND_TRIP_MS)
+    @contextlib.contextmanager
+    def two_sites(self, objects: int = HOT_KEYS, west_directory: str | None = None) -> Iterator[TwoSites]:
+        with self.cluster(objects, layout=functools.partial(TwoSites, west_directory=west_directory)) as cluster:
+            assert isinstance(cluster, TwoSites)
+            if object_load("get", ports(cluster.site("west")), size=OBJECT_BYTES)["max_us"] < 0.99 * ROUND_TRIP_MS * 1000:
+                raise RuntimeError("the link between the sites has no delay")
+            yield cluster
 
     @contextlib.contextmanager
     def haproxy(self, cluster: Sites) -> Iterator[HAProxy]:
@@ -138,43 +155,84 @@ class Bench:
         self.figures.add(f"{title}: failures in {count:.0f} requests", sum(each["errors"] for each in results), "requests", 1)
 
     def standby(self) -> None:
-        def turn(cluster: Sites, seconds: float) -> dict[str, float]:
-            found = steady_writes(ports(cluster.site("east")), STANDBY_RATE, seconds)
-            # A backlog must not slow the other cluster's turn.
-            cluster.wait_until_equal(WAIT_SECONDS)
-            return found
+        rate, seconds = self.options.rate, self.options.seconds
 
-        # Links within a site pass through the proxy too, so the baseline needs one as well.
-        with self.cluster(round_trip_ms=ROUND_TRIP_MS) as alone, self.two_sites() as both:
-            p99: dict[Sites, list[float]] = {alone: [], both: []}
-            for number in range(2 * len(self.rounds)):
-                for cluster in (alone, both) if number % 2 else (both, alone):
-                    p99[cluster].append(turn(cluster, self.options.seconds)["p99_us"] / 1000)
-                say(f"   p99: {p99[alone][-1]:.1f} ms without the standby, {p99[both][-1]:.1f} ms with it")
-            # Polling would disturb the latencies, so the lag has a turn of its own. It is longer, to show a growing backlog.
-            with ThreadPoolExecutor(1) as pool:
-                leader, lags = both.wait_for_leader(), []
-                writes = pool.submit(turn, both, 4 * self.options.seconds)
-                while not writes.done():
-                    lags.append(lag_seconds(leader, both.site("west")))
-                    time.sleep(0.2)
-        self.figures.add("standby: writes", writes.result()["requests_per_second"], "requests/s", 0.98 * STANDBY_RATE, at_least=True)
-        self.figures.add("standby: greatest lag", max(lags), "s", 1)
-        self.figures.add("standby: p99 without it", statistics.median(p99[alone]), "ms")
-        self.figures.add("standby: p99 with it", statistics.median(p99[both]), "ms")
-        ratio = statistics.median(after / before for before, after in zip(p99[alone], p99[both]))
-        self.figures.add("standby: p99 with it, relative to without", ratio, "ratio", 1.1)
+        def p99_ms(standby: str) -> float:
+            # Each turn has a new cluster, because idle nodes would take processor time too.
+            with contextlib.ExitStack() as stack:
+                if standby == "yields":
+                    # A real standby has its own processors and disks. This is as close to that as one machine gets.
+                    memory = stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm"))
+                    sites = stack.enter_context(self.two_sites(west_directory=memory))
+                    sites.prefer_east()
+                    leader = sites.wait_for_leader()
+                else:
+                    leader = stack.enter_context(self.cluster() if standby == "is absent" else self.two_sites()).wait_for_leader()
+                found = [steady_writes(ports([leader]), rate, seconds)["p99_us"] / 1000 for _ in range(3)]
+            say(f"   p99 if the standby {standby}: {', '.join(f'{each:.1f}' for each in found)} ms")
+            return statistics.median(found)
+
+        p99: dict[str, list[float]] = {"yields": [], "is absent": [], "competes": []}
+        for number in self.rounds:
+            for standby in reversed(p99) if number % 2 else p99:
+                p99[standby].append(p99_ms(standby))
+        self.figures.add("standby: p99 without it", statistics.median(p99["is absent"]), "ms")
+        for standby, target in (("yields", 1.1), ("competes", None)):
+            ratio = statistics.median(after / before for before, after in zip(p99["is absent"], p99[standby]))
+            self.figures.add(f"standby: relative p99 if it {standby}", ratio, "ratio", target)
+
+    def lag(self) -> None:
+        rate, lags = self.options.rate, []
+        with self.two_sites() as cluster, ThreadPoolExecutor(1) as pool:
+            leader = cluster.wait_for_leader()
+            # One long turn shows a growing backlog, which several short ones would not.
+            writes = pool.submit(steady_writes, ports([leader]), rate, 3 * self.options.seconds * len(self.rounds))
+            while not writes.done():
+                lags.append(lag_seconds(leader, cluster.site("west")))
+                time.sleep(0.2)
+        self.figures.add("lag: writes", writes.result()["requests_per_second"], "requests/s", 0.98 * rate, at_least=True)
+        self.figures.add("lag: the greatest", max(lags), "s", 1)
+
+    def large_bodies(self) -> None:
+        def once(size: int, count: int, clients: int) -> list[float]:
+            with self.two_sites(1) as cluster:
+                began = time.monotonic()
+
+                def rate(combine: Callable[..., set[str]]) -> float:
+                    while len(found := combine(*(set(bodies(node)) for node in cluster.site("west")))) < count:
+                        if time.monotonic() - began > WAIT_SECONDS:
+                            raise RuntimeError(f"only {len(found)} of {count} bodies have arrived")
+                        time.sleep(0.1)
+                    return size * count / (time.monotonic() - began) / 1e6
+
+                object_load("put", ports(cluster.site("east")), first=1, keys=count, size=size, clients=clients)
+                return [size * count / (time.monotonic() - began) / 1e6, rate(set.union), rate(set.intersection)]
+
+        for size, count, clients in BODY_LOADS:
+            uploaded, crossed, spread = map(statistics.median, zip(*(once(size, count, clients) for _ in self.rounds)))
+            title = f"bodies, {count} of {size / MIB:g} MiB"
+            self.figures.add(f"{title}: until acknowledged", uploaded, "MB/s")
+            self.figures.add(f"{title}: until in the standby site", crossed, "MB/s", 40, at_least=True)
+            self.figures.add(f"{title}: until on all of its nodes", spread, "MB/s")
 
     def switch(self) -> None:
-        results: list[dict[str, float]] = []
+        small: list[dict[str, float]] = []
+        large, seconds = [], []
         with self.two_sites() as cluster:
+            targets = ports(cluster.nodes)
             cluster.run("autopilot", "set", "--voters", "east=3")
             for site in ("west", "east") * len(self.rounds):
-                with traffic(ports(cluster.nodes), results):
-                    cluster.run("site", "switch", "--to", site)
-                    wait_for_voters(cluster, cluster.site(site))
-        self.add_failures("switch", results)
-        self.figures.add("switch: the longest request", max(each["max_us"] for each in results) / 1e6, "s", 2)
+                with ObjectLoad("put", targets, clients=6, rate=6, first=HOT_KEYS, keys=HOT_KEYS, size=MIB, retries=3) as uploads:
+                    with traffic(targets, small):
+                        began = time.monotonic()
+                        cluster.run("site", "switch", "--to", site)
+                        wait_for_voters(cluster, cluster.site(site))
+                        seconds.append(time.monotonic() - began)
+                    large.append(stop(uploads))
+        self.add_worst("switch: until the other site has the votes", seconds, "s")
+        for title, results in (("switch, small objects", small), ("switch, PUTs of 1 MiB", large)):
+            self.add_failures(title, results)
+            self.figures.add(f"{title}: the longest request", max(each["max_us"] for each in results) / 1e6, "s", 2)
 
     def promotion(self) -> None:
         objects = max(1, self.options.objects // 10)
@@ -242,10 +300,11 @@ class Bench:
                 if cluster.wait_for_leader().number != 1:
                     cluster.run("metadata", "transfer-leadership", "--to", 1)
                 cluster.run("autopilot", "set", "--voters", "east=3")
-                usual = statistics.median(p99_ms(proxy) for _ in range(CALM_WINDOWS))
-                limit = max(2 * usual, usual + 10)
-                if limit >= 100 or cluster.wait_for_leader().number != 1:
-                    raise RuntimeError(f"the cluster is unsteady before the fault, with a p99 of {usual:.0f} ms")
+                usual = sorted(p99_ms(proxy) for _ in range(CALM_WINDOWS))
+                # A request that waits for the slow disk must not pass for a usual one.
+                limit = min(2 * usual[-1], 100)
+                if statistics.median(usual) >= limit or cluster.wait_for_leader().number != 1:
+                    raise RuntimeError(f"the cluster is unsteady before the fault, with a p99 of {usual} ms")
                 disk.slow_down()
                 began = recovered = time.monotonic()
                 seen: list[float] = []
@@ -259,7 +318,7 @@ class Bench:
                     calm = calm + 1 if has_moved and seen[-1] <= limit else 0
                     if seen[-1] > limit:
                         recovered = time.monotonic()
-                say(f"   p99: {usual:.1f} ms, then {' '.join(f'{each:.0f}' for each in seen)}")
+                say(f"   p99: {usual[0]:.0f} to {usual[-1]:.0f} ms, then {' '.join(f'{each:.0f}' for each in seen)}")
                 return recovered - began
 
         self.add_worst("leader's fsync slowed by 100 ms: until the p99 recovers", [once() for _ in self.rounds], "s", 15)
@@ -303,8 +362,8 @@ class Bench:
 
 
 PARTS = {
-    "standby": Bench.standby, "switch": Bench.switch, "promotion": Bench.promotion, "spare": Bench.spare, "reader": Bench.reader,
-    "slow-leader": Bench.slow_leader, "tenants": Bench.tenants, "restart": Bench.restart,
+    "lag": Bench.lag, "standby": Bench.standby, "bodies": Bench.large_bodies, "switch": Bench.switch, "promotion": Bench.promotion,
+    "spare": Bench.spare, "reader": Bench.reader, "slow-leader": Bench.slow_leader, "tenants": Bench.tenants, "restart": Bench.restart,
 }
 
 
@@ -313,6 +372,7 @@ def main() -> int:
     parser.add_argument("--only", type=some_of(PARTS), default=list(PARTS))
     parser.add_argument("--rounds", type=amount, default=3)
     parser.add_argument("--seconds", type=positive, default=3)
+    parser.add_argument("--rate", type=amount, default=5000)
     parser.add_argument("--objects", type=amount, default=1_000_000)
     parser.add_argument("--directory", type=Path, default=ROOT / ".build" / "bench")
     options = parser.parse_args()
@@ -329,11 +389,13 @@ def main() -> int:
         bench = Bench(scratch, options)
         for name in options.only:
             say(f"== {name}")
+            began = time.monotonic()
             try:
                 PARTS[name](bench)
             except (AssertionError, RuntimeError, OSError, subprocess.SubprocessError) as error:
                 say(f"   {name} failed: {error}")
                 has_failed = True
+            say(f"   {name} took {time.monotonic() - began:.0f} s")
     return 0 if bench.figures.report() and not has_failed else 1
 
 
