@@ -5,6 +5,7 @@ import collections
 import concurrent.futures
 import contextlib
 import math
+import multiprocessing
 import pathlib
 import random
 import shutil
@@ -12,7 +13,6 @@ import signal
 import sys
 import tempfile
 import time
-import traceback
 
 from support.cluster import wait_until
 from support.sites import Sites
@@ -30,6 +30,7 @@ SWITCH_SECONDS = 0.4
 CLIENTS, PAUSE_SECONDS = 12, 0.03
 BODY_CLIENTS, BODY_BYTES = 2, 16 << 20
 PROBE_BUCKET = "chaos-probe"
+ENDINGS = (signal.SIGINT, signal.SIGTERM)
 # With the defaults, clients would sit out every fault, and the final check would wait an hour for orphans to go.
 REPLICATION = {"request_timeout_ms": 2000, "bodies": "{orphan_grace: 5}"}
 # The voters, the standbys, and the faults of a round.
@@ -183,8 +184,9 @@ class Run:
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             attempt = pool.submit(post, leader, "/sites/switch", {"to": self.other_site(leader)}, WAIT_SECONDS)
             time.sleep(self.dice.uniform(0, SWITCH_SECONDS))
+            progress = "had already" if attempt.done() else "had not yet"
             with self.cut(leader.site) if self.dice.random() < 0.5 else self.killed([leader]):
-                self.note(f"the switch {'has already' if attempt.done() else 'has not yet'} returned")
+                self.note(f"the switch {progress} returned")
         self.note(f"the first attempt ended with {attempt.result()}")
         self.switch(leader)
 
@@ -231,32 +233,50 @@ class Run:
         problems += [f"term {term} had the leaders {ids}" for term, ids in self.leaders.copy().items() if len(ids) > 1]
         assert not problems, problems
         self.wait_for(self.has_planned_voters, f"the voters {self.plan}")
-        print(f"chaos sites: {self.layout}, seed {self.options.seed}, {time.monotonic() - self.began:.0f} s, {dict(self.faults)}")
-        print(f"  {len(self.leaders)} terms with a leader\n  {verdict}\n  {body_verdict}")
-        print("  " + ", ".join(f"{call} {outcome}: {times}" for (call, outcome), times in sorted(self.history.counts.items())), flush=True)
+        lines = [
+            f"chaos sites: {self.layout}, seed {self.options.seed}, {time.monotonic() - self.began:.0f} s, {dict(self.faults)}",
+            f"{len(self.leaders)} terms with a leader", verdict, body_verdict,
+            ", ".join(f"{call} {outcome}: {times}" for (call, outcome), times in sorted(self.history.counts.items())),
+        ]
+        print("\n  ".join(lines), flush=True)
+
+
+def run_layout(options, layout, directory):
+    with contextlib.ExitStack() as stack:
+        Run(options, layout, directory / layout, stack).run(60 * options.minutes)
+
+
+def exit_once(number, _):
+    # A layout's process may get one signal from the terminal and another from its parent, which must not interrupt the cleanup.
+    for ending in ENDINGS:
+        signal.signal(ending, lambda *_: None)
+    sys.exit(128 + number)
 
 
 def main():
     parser = argparse.ArgumentParser(prog="script/chaos sites", description=__doc__)
-    parser.add_argument("--layout", choices=LAYOUTS, help="run only this layout (default: each in turn)")
-    parser.add_argument("--minutes", type=float, default=0, help="how long to start new rounds, in total (default: one for each layout)")
+    parser.add_argument("--layout", choices=LAYOUTS, help="run only this layout (default: all at once)")
+    parser.add_argument("--minutes", type=float, default=0, help="how long to start new rounds (default: one round)")
     parser.add_argument("--seed", type=int, default=1, help="determines the order of the faults and the clients' operations")
     parser.add_argument("--keep", action="store_true", help="keep the data, logs and histories even if the run passes")
     parser.add_argument("--verbose", action="store_true", help="print each fault")
     options = parser.parse_args()
     if not 0 <= options.minutes < math.inf:
         parser.error("--minutes must be a finite number, 0 or more")
-    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    for ending in ENDINGS:
+        signal.signal(ending, exit_once)
     layouts = [options.layout] if options.layout else list(LAYOUTS)
     directory = pathlib.Path(tempfile.mkdtemp(prefix=f"chaos-sites-{options.seed}-"))
     has_passed = False
     try:
-        for layout in layouts:
-            with contextlib.ExitStack() as stack:
-                Run(options, layout, directory / layout, stack).run(60 * options.minutes / len(layouts))
-        has_passed = True
-    except AssertionError:
-        traceback.print_exc()
+        # The layouts spend most of their time waiting. Each process has its own range of ports.
+        context = multiprocessing.get_context("fork")
+        runs = [context.Process(target=run_layout, args=(options, layout, directory), name=layout, daemon=True) for layout in layouts]
+        for run in runs:
+            run.start()
+        for run in runs:
+            run.join()
+        has_passed = all(run.exitcode == 0 for run in runs)
     finally:
         if has_passed and not options.keep:
             shutil.rmtree(directory, ignore_errors=True)
