@@ -68,9 +68,10 @@ struct LaneKeyTests {
             var port = 0
             for hasLaneKey in [false, true, true, false] {
                 let second = TestNode(node: 2, tls: try Self.tls(hasLaneKey: hasLaneKey), hasBulkLoop: hasBulkLoop)
+                // It is still dialling the port, and may connect as soon as that is bound.
+                first.forgetEvents()
                 try await second.start(port: port, admission: { _ in nil })
                 port = second.port
-                first.forgetEvents()
                 try await first.contact(second)
                 try await second.contact(first)
                 try await waitUntil { first.count(.connected(2, version: 1)) == 1 }
