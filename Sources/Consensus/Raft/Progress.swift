@@ -29,6 +29,8 @@ package struct Progress: Hashable, Sendable {
     var readPosition: UInt64 = 0
     /// The highest commit index that was sent.
     var sentCommit = LogIndex.zero
+    /// It is so far away that waiting for the next tick adds little to the trip.
+    var isRemote = false
 
     init(_ node: NodeID, isLearner: Bool, next: LogIndex) {
         self.node = node
@@ -38,6 +40,9 @@ package struct Progress: Hashable, Sendable {
 
     /// Nothing can be sent now: a probe is under way, the window is full, or a snapshot has to come first.
     package var isPaused: Bool { state == .snapshot || awaitsProbe }
+
+    /// It gets its entries in one batch per tick. No commit waits for it, and each message would take time from the voters.
+    var isPaced: Bool { isLearner && isRemote && state == .replicate }
 
     mutating func becomeProbe() {
         // A peer that took the snapshot is probed behind it.

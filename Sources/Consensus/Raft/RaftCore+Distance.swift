@@ -37,4 +37,15 @@ extension RaftCore {
             leadership.hasUnsentAppends = true
         }
     }
+
+    /// From here on, a tick adds at most a quarter to the round trip.
+    private static var remoteRoundTripTicksMin: Int { 4 }
+
+    mutating func flushPacedAppends() {
+        for position in peers.indices where peers[position].isLearner {
+            if peers[position].isPaced { flushAppends(to: position) }
+            let roundTrip = roundTripTicks[peers[position].node] ?? 0
+            peers[position].isRemote = roundTrip >= Self.remoteRoundTripTicksMin
+        }
+    }
 }

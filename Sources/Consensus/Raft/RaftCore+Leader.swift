@@ -48,11 +48,15 @@ extension RaftCore {
     package mutating func flushAppends() {
         guard role == .leader, leadership.hasUnsentAppends else { return }
         leadership.hasUnsentAppends = false
-        for position in peers.indices where peers[position].node != id {
-            sendAppend(to: position, evenEmpty: peers[position].canTakeCommit(log.commit))
-            // As many messages as there are entries and room in the window.
-            while sendAppend(to: position, evenEmpty: false) {}
+        for position in peers.indices where peers[position].node != id && !peers[position].isPaced {
+            flushAppends(to: position)
         }
+    }
+
+    mutating func flushAppends(to position: Int) {
+        sendAppend(to: position, evenEmpty: peers[position].canTakeCommit(log.commit))
+        // As many messages as there are entries and room in the window.
+        while sendAppend(to: position, evenEmpty: false) {}
     }
 
     func checkProposal(_ payloadByteCount: Int, count: Int, largest: Int) throws(ProposalRefusal) {
@@ -188,6 +192,7 @@ extension RaftCore {
     mutating func tickLeader() {
         leadership.heartbeatElapsed += 1
         adjustWindows()
+        flushPacedAppends()
         if electionElapsed >= settings.electionTicks {
             electionElapsed = 0
             if settings.checksQuorum, !isQuorumActive {
@@ -212,8 +217,8 @@ extension RaftCore {
         } == .won
     }
 
-    mutating func broadcastHeartbeat() {
-        for peer in peers where peer.node != id {
+    mutating func broadcastHeartbeat(toLearners: Bool = true) {
+        for peer in peers where peer.node != id && (toLearners || !peer.isLearner) {
             let heartbeat = Heartbeat(commit: min(peer.match, log.commit), readPosition: leadership.reads.lastPosition)
             send(.heartbeat(heartbeat), to: peer.node)
         }

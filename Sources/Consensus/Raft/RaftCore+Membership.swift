@@ -57,7 +57,7 @@ extension RaftCore {
     /// What the changes in the log that are not applied would make of the configuration, one after the other.
     var configurationsToCome: [Configuration] {
         var all: [Configuration] = []
-        for change in log.changes where change.index > log.applied {
+        for change in log.changes[log.positionsOfChanges(after: log.applied)] {
             if let next = (all.last ?? configuration).changed(by: change) { all.append(next) }
         }
         return all
@@ -112,8 +112,9 @@ extension RaftCore {
 
     /// The voter that has most of the log need not wait until it misses its leader.
     private mutating func stepDownAfterRemoval() {
-        let successor = peers.filter { $0.node != id && configuration.hasVoter($0.node) && $0.isActive }
-            .max { $0.match < $1.match }
+        // Once in each election timeout, nobody counts as active for a moment.
+        let successor = peers.filter { $0.node != id && configuration.hasVoter($0.node) }
+            .max { ($0.match, $0.isActive ? 1 : 0) < ($1.match, $1.isActive ? 1 : 0) }
         if let successor, settings.departure == .handsOver { send(.timeoutNow, to: successor.node) }
         becomeFollower(term: term, leader: nil)
     }

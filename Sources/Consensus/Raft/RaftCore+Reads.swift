@@ -118,7 +118,7 @@ extension RaftCore {
         guard openReadRounds < settings.readRoundCountMax else { return }
         leadership.reads.begin(at: log.commit, local: reads.isOpen ? reads.close() : nil)
         if let position = peers.position(of: id) { peers[position].readPosition = leadership.reads.lastPosition }
-        broadcastHeartbeat()
+        broadcastHeartbeat(toLearners: false)
         confirmReads()
     }
 

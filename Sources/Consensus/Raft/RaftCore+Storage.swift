@@ -172,7 +172,9 @@ extension RaftCore {
         let before = log.applied
         log.advanceApplied(to: index)
         unapplied.remove(upTo: index)
-        for change in log.changes where change.index > before && change.index <= index { apply(change) }
+        for position in log.positionsOfChanges(after: before) where log.changes[position].index <= index {
+            apply(log.changes[position])
+        }
         if deferredTransferTerm != nil { resumeTransfer() }
         leaveJointIfDue()
     }

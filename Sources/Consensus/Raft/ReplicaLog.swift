@@ -151,7 +151,12 @@ struct ReplicaLog: Sendable {
 
     /// The oldest membership change behind `floor`.
     func firstChange(after floor: LogIndex) -> LogIndex? {
-        changes.first { $0.index > floor }?.index
+        positionsOfChanges(after: floor).first.map { changes[$0].index }
+    }
+
+    /// Each commit asks, and readers that come and go leave thousands of changes in the log.
+    func positionsOfChanges(after floor: LogIndex) -> Range<Int> {
+        changes.partitioningIndex { $0.index > floor }..<changes.count
     }
 }
 

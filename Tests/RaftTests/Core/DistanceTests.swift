@@ -78,4 +78,37 @@ struct DistanceTests {
         }
         #expect(lab[2].leader == nil)
     }
+
+    @Test("A remote learner gets one append per tick, while voters and nearby learners get each entry at once")
+    func pacing() throws {
+        var lab = try Lab(voters: 2, learners: [3, 4]) { $0.heartbeatTicks = 100 }
+        try lab.elect(1)
+        lab.act(1) { core in
+            core.roundTripTicks = [NodeID(2): 8, NodeID(3): 8]
+            core.tick()
+        }
+        for _ in 0..<5 {
+            try lab.act(1) { _ = try $0.propose([1]) }
+            try lab.settle()
+        }
+        let lacking: [Int] = (2...4).map { lab[1].lastIndex - lab[$0].commit }
+        #expect(lacking == [0, 5, 0])
+        lab.act(1) { $0.tick() }
+        #expect(lab.messages.map(\.to) == [NodeID(3)])
+        try lab.settle()
+        #expect(lab[3].commit == lab[1].lastIndex)
+    }
+
+    @Test("A read sends nothing to learners, and their answers to later heartbeats do not confirm it")
+    func reads() throws {
+        var lab = try Lab(voters: 3, learners: [4, 5])
+        try lab.elect(1)
+        try lab.act(1) { _ = try $0.readIndex() }
+        #expect(lab.messages.map(\.to) == [NodeID(2), NodeID(3)])
+        for (nodes, count) in [([1, 4, 5], 0), ([1, 2], 1)] {
+            for _ in 0..<lab.settings.heartbeatTicks { lab.act(1) { $0.tick() } }
+            try lab.settle(among: nodes)
+            #expect(lab.reads(1).count == count)
+        }
+    }
 }

@@ -91,4 +91,20 @@ struct SuccessionTests {
         }
         #expect((lab[2].role == .candidate) == (leader == 4))
     }
+
+    @Test("A leader that loses its vote just after it has checked its quorum still names a successor")
+    func afterQuorumCheck() throws {
+        var lab = try Lab(voters: 3) { $0.checksQuorum = true }
+        try lab.elect(1)
+        try lab.act(1) { core in
+            core.holdsApplying = true
+            _ = try core.proposeChange(ConfigurationChange([MembershipStep(.addLearner, NodeID(1))]))
+        }
+        try lab.settle()
+        for _ in 0..<lab.settings.electionTicks { lab.act(1) { $0.tick() } }
+        #expect(lab[1].progress(of: NodeID(2))?.isActive == false)
+        lab.act(1) { $0.holdsApplying = false }
+        try lab.settle()
+        #expect(lab[2].role == .leader || lab[3].role == .leader)
+    }
 }

@@ -53,7 +53,11 @@ package struct DeferredMessages {
     }
 
     private mutating func expect(_ index: LogIndex, at node: NodeID) {
-        guard let place = awaited.firstIndex(where: { $0.node == node }) else { return awaited.append((node, index)) }
+        guard let place = awaited.firstIndex(where: { $0.node == node }) else {
+            // A reader that has left gets no further append, which would end its wait.
+            if awaited.count == MembershipLimits.listCountMax { awaited.removeFirst() }
+            return awaited.append((node, index))
+        }
         awaited[place].index = max(awaited[place].index, index)
     }
 

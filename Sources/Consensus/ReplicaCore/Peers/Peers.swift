@@ -61,7 +61,11 @@ struct Peers: Sendable {
 
     // MARK: Peers
 
-    subscript(node: NodeID) -> Peer? { peers.first { $0.node == node } }
+    subscript(node: NodeID) -> Peer? {
+        // The health of all members takes a lookup for each pair of them, and there may be a hundred readers.
+        let place = peers.indices.partitioningIndex { peers[$0].node >= node }
+        return place < peers.count && peers[place].node == node ? peers[place] : nil
+    }
 
     /// All of which anything is kept; some may occur twice.
     var nodes: [NodeID] { peers.map(\.node) + refused.map(\.identity.node) }
