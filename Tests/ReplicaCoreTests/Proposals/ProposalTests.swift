@@ -305,6 +305,21 @@ struct ProposalTests {
         #expect(try cluster.nodes[0].versionCount() == 90)
     }
 
+    @Test("A write for which the leader never has room ends as overload, unless the leader is lost", arguments: [false, true])
+    func overloadedLeader(isLost: Bool) throws {
+        var settings = TestCluster.settings
+        (settings.raft.uncommittedByteCountMax, settings.retryMilliseconds) = (1, 1000)
+        let cluster = try TestCluster.ready(3, settings: settings)
+        for node in cluster.followers { node.holdsLog = true }
+        _ = try cluster.put("k", 1, on: try #require(cluster.leader))
+        let tokens = try cluster.nodes.map { try cluster.put("k", 2, on: $0, within: 800) }
+        cluster.run(milliseconds: 100)
+        cluster.loses = { if case .raft = $0.message { isLost } else { false } }
+        cluster.run(milliseconds: 700)
+        let expected = ProposalOutcome.refused(isLost ? .timedOut : .overloaded)
+        for (node, token) in zip(cluster.nodes, tokens) { #expect(node.outcomes[token] == expected) }
+    }
+
     @Test("A node that belongs to no cluster refuses writes and reads by name")
     func notMember() throws {
         let cluster = TestCluster()

@@ -31,6 +31,8 @@ struct Proposals: Sendable {
     private var sessionState = SessionState.closed
     /// A leader has refused: nothing is given to it before the next tick, or another leader.
     private var isBlocked = false
+    /// When the present leader last refused because too much was uncommitted.
+    private var overloadedAt: ClockReading?
     /// That of `forwards` and `ofOthers`.
     private var term = Term.zero
     private var forwards: [Forwarded] = []
@@ -81,7 +83,7 @@ struct Proposals: Sendable {
             openSession(&local)
             return
         }
-        guard !writes.waiting.isEmpty, !(local.isLeader && local.awaitsClocks) else { return }
+        guard !writes.waiting.isEmpty, !local.isTentative, !(local.isLeader && local.awaitsClocks) else { return }
         while !writes.waiting.isEmpty, !isBlocked {
             let sequenceNumbers = writes.takeBatch(
                 countMax: local.settings.batchCountMax, byteCountMax: local.settings.batchByteCountMax)
@@ -138,6 +140,7 @@ struct Proposals: Sendable {
         } catch {
             // Nothing was appended. When there is room again, or another leader, they go on.
             isBlocked = true
+            if error == .tooMuchUncommitted { overloadedAt = local.now }
             for sequenceNumber in sequenceNumbers { writes.wait(sequenceNumber) }
         }
     }
@@ -188,6 +191,7 @@ struct Proposals: Sendable {
         if case .refused = answer.result {
             // The same leader would refuse again at once.
             isBlocked = true
+            if answer.result == .refused(.overloaded), local.core.leader != nil { overloadedAt = local.now }
             if case .opening(let attempt) = sessionState, attempt.sequence == answer.sequence { sessionState = .closed }
         }
         for (offset, sequenceNumber) in sequenceNumbers.enumerated()
@@ -327,7 +331,8 @@ struct Proposals: Sendable {
         for sequenceNumber in writes.sequenceNumbers {
             guard let write = writes[sequenceNumber] else { continue }
             if write.deadline <= local.now {
-                end(sequenceNumber, write, .timedOut, .timedOut, &local)
+                let isOverloaded = overloadedAt.map { local.now.milliseconds(since: $0) < local.settings.retryMilliseconds }
+                end(sequenceNumber, write, isOverloaded == true ? .overloaded : .timedOut, .timedOut, &local)
             } else if let applied = write.applied {
                 asked = max(asked ?? .zero, applied.index)
             } else if let attempt = write.attempt, isSilent(attempt, local) {
@@ -351,6 +356,7 @@ struct Proposals: Sendable {
     /// There is another leader, or a known one: what the last one was given goes to this one.
     mutating func softStateChanged(_ local: inout LocalNode) {
         isBlocked = false
+        overloadedAt = nil
         enterTerm(of: local)
         guard local.core.leader != nil else { return }
         for sequenceNumber in writes.sequenceNumbers {
