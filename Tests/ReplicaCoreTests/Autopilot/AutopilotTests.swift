@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 import ReplicaCore
 import Testing
@@ -172,5 +173,90 @@ struct AutopilotTests {
         let expected: [Decision.Kind] = hasPlan ? [.markSlow, .moveLeader] : []
         #expect(history(cluster) == expected)
         #expect(old.isLeader != hasPlan)
+    }
+
+    /// The nodes lack a body of the newest entry, as under a stream of large writes.
+    private func trail(_ nodes: [UInt64], in cluster: TestCluster) throws {
+        let index = try cluster.putAndWait("key", 1, on: cluster[4])
+        let report = BodyReport(missingCount: 1, missingByteCount: index.rawValue, index: index, heldIndex: index.previous)
+        for node in nodes { cluster[node].handle(.bodies(report), at: cluster.now) }
+        cluster.run(milliseconds: 100)
+    }
+
+    @Test("A switch waits for the bodies of earlier entries, but not for the stream of new ones")
+    func switchesUnderLoad() throws {
+        let cluster = try TestCluster.east(learners: ["west", "west", "west"])
+        let old = try #require(cluster.leader)
+        try trail([4, 5, 6], in: cluster)
+        let command = cluster.command(.switchSite("west"), on: old)
+        try trail([4, 5], in: cluster)
+        #expect(cluster.leadersConfiguration.learners.map(\.rawValue) == [4, 5, 6])
+        try trail([6], in: cluster)
+        try trail([4], in: cluster)
+        #expect(cluster.leadersConfiguration.isJoint)
+        try trail([5], in: cluster)
+        #expect(old.commands[command] == .done)
+    }
+
+    @Test("A spare is ready while it lacks only new bodies")
+    func spareUnderLoad() throws {
+        let cluster = try TestCluster.east(learners: ["east"])
+        try trail([4], in: cluster)
+        try cluster.change(.setPlan(TestCluster.quickPlan()))
+        try cluster.run { cluster.leader?.replica?.local.autopilotStatus.readySpares == [NodeID(4)] }
+        try cluster.run { cluster.leader?.replica?.local.autopilotStatus.readySpares == [] }
+    }
+
+    @Test("A cluster of an older version gets its statuses in the old layout")
+    func olderStatus() throws {
+        let cluster = try TestCluster.ready(3)
+        let report = BodyReport(missingCount: 1, missingByteCount: 1, index: LogIndex(3), heldIndex: LogIndex(2))
+        cluster[1].handle(.bodies(report), at: cluster.now)
+        cluster.deliver()
+        let told = try #require(cluster[2].replica?.local.bodyReport(of: NodeID(1)))
+        #expect(told.missingCount == 1 && told.heldIndex == .zero)
+    }
+
+    @Test("A voter that responds but is unhealthy keeps its vote, and the status says that the plan is not met")
+    func unhealthyVoter() throws {
+        let cluster = try TestCluster.east(learners: ["east"])
+        try cluster.change(.setPlan(TestCluster.quickPlan()))
+        let (leader, voter) = (try #require(cluster.leader), cluster.followers[0])
+        for state in [AutopilotStatus.State.steady, .waiting, .blocked, .steady] {
+            voter.handle(.observed(.masterKey(isMissing: state != .steady)), at: cluster.now)
+            try cluster.run { leader.replica?.local.autopilotStatus.state == state }
+        }
+        #expect(history(cluster).isEmpty)
+    }
+
+    @Test("An operator's command takes over from the autopilot, and a spare that is too slow for it stays a member")
+    func slowSpare() throws {
+        let cluster = try TestCluster.east(learners: ["east"])
+        cluster[4].handle(.bodies(BodyReport(missingCount: 0, missingByteCount: 0, index: LogIndex(1))), at: cluster.now)
+        try cluster.change(.setPlan(TestCluster.quickPlan(["east": 4])))
+        try cluster.run { cluster.leader?.replica?.membershipProgress?.kind == .setVoters }
+        try cluster.expectRefusal(of: .add(NodeID(4), address: [65]), .conflict, "remains a spare")
+    }
+
+    @Test("A plan is amended only if nobody else has changed it, and a repetition succeeds")
+    func amends() throws {
+        let cluster = try TestCluster.east()
+        let (first, second) = (TestCluster.quickPlan(), Plan(voters: ["east": 3]))
+        for _ in 0..<2 { try cluster.change(.amendPlan(from: nil, to: first)) }
+        try cluster.expectRefusal(of: .changeTopology(.amendPlan(from: nil, to: second)), .conflict, "at the same time")
+        try cluster.expectRefusal(
+            of: .changeTopology(.amendPlan(from: first, to: Plan(voters: ["east": 5]))), .conflict, "needs 5")
+        try cluster.change(.amendPlan(from: first, to: second))
+        #expect(cluster.leadersTopology.plan == second)
+    }
+
+    @Test("Transfers that keep failing become rarer, because each holds writes up")
+    func backOff() throws {
+        let cluster = try TestCluster.east()
+        cluster.loses = { if case .raft(_, .timeoutNow) = $0.message { true } else { false } }
+        try cluster.change(.drain(try #require(cluster.leader).node))
+        // After 0, 0.6 and 1.8 seconds.
+        cluster.run(milliseconds: 4000)
+        #expect(history(cluster) == [.moveLeader, .moveLeader, .moveLeader])
     }
 }

@@ -163,4 +163,20 @@ struct SituationTests {
         situation.topology.slowMark = SlowMark(node: NodeID(2), until: 1_000_000_001, milliseconds: 600_000)
         #expect(situation.step == nil)
     }
+
+    @Test("A dead voter without a spare does not keep another site from getting its voters")
+    func growsDespiteDeadVoter() {
+        var situation = Situation(["east", "east", "east", "west", "west"], voters: ["east": 3, "west": 2])
+        situation.silence(2, for: 1000)
+        #expect(situation.step == nil)
+        situation.silence(2)
+        #expect(situation.step == voters(1, 2, 3, 4, 5))
+    }
+
+    @Test("A countdown does not hide that the plan is blocked")
+    func blockedFirst() {
+        var situation = Situation(voters: ["east": 5])
+        situation[1].slowFor = 1
+        #expect(situation.advice.status.state == .blocked)
+    }
 }

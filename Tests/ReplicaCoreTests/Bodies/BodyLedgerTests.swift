@@ -388,4 +388,31 @@ import Testing
             #expect(node.listedCount == listedCount)
         }
     }
+
+    @Test("A node that always lacks the newest bodies says up to which entry it has all")
+    func heldIndex() {
+        var node = Node()
+        node.unavailable = [Self.id(7), Self.id(9)]
+        node.ledger.receptionBegan(Self.id(8))
+        for number: UInt64 in 6...9 { node.refer(to: number...number) }
+        func held(at milliseconds: UInt64) -> UInt64? {
+            _ = node.run(at: milliseconds)
+            return node.reports.last?.heldIndex.rawValue
+        }
+        #expect(held(at: 1) == 6)
+        node.unavailable = [Self.id(6), Self.id(9)]
+        #expect(held(at: 600) == 7)
+        node.ledger.receptionEnded(Self.id(8), isStored: true)
+        #expect(held(at: 601) == 8)
+        node.ledger.addDamaged(Self.body(6))
+        #expect(held(at: 602) == 0)
+    }
+
+    @Test("It vouches for no entry while some missing bodies are only counted")
+    func heldIndexWithBacklog() {
+        var node = Node(missingCountMax: 2)
+        node.refer(to: 6...9)
+        #expect(node.ledger.report.missingCount == 2)
+        #expect(node.ledger.report.heldIndex == .zero)
+    }
 }

@@ -212,6 +212,19 @@ struct BootstrapTests {
         try cluster.expectSound()
     }
 
+    @Test("The configuration does not give the vote back to a node that was made a spare")
+    func configuredSpare() throws {
+        let cluster = TestCluster()
+        for node in [try Self.withData(1), Self.node(2), Self.node(3)] {
+            node.settings.version = .newest
+            try cluster.add(node)
+        }
+        try cluster.run { cluster.leadersConfiguration.voters.count == 3 }
+        #expect(try cluster.answer(to: .setVoters([NodeID(1), NodeID(2)])) == .done)
+        cluster.run(milliseconds: 1000)
+        #expect(cluster.leadersConfiguration.learners == [NodeID(3)])
+    }
+
     @Test("An empty node without a configuration, or of another one, waits")
     func waits() throws {
         let cluster = try TestCluster.ready(3)

@@ -74,6 +74,10 @@ struct PeerMessageTests {
                     ]))),
             .bootstrap(BootstrapReport(configurationFingerprint: 4, state: .member(genesis))),
             .status(NodeStatus(version: ClusterVersion(2), applied: LogIndex(8), isEmpty: true)), .freeSpace(1 << 40),
+            .status(
+                NodeStatus(
+                    version: .sites, applied: LogIndex(8), isEmpty: false,
+                    bodies: BodyReport(missingCount: 1, missingByteCount: 2, index: LogIndex(8), heldIndex: LogIndex(7)))),
             .health(
                 HealthReport(
                     process: 7, start: 2, lastIndexAtStart: LogIndex(5), held: LogIndex(8), configuredAddress: [65, 66],

@@ -15,7 +15,7 @@ struct TopologyTests {
         .admit(NodeID(3), MemberProfile(role: .reader), tokenHash: token.hash, isAssigned: true),
         .setProfile(NodeID(3), MemberProfile(site: "west", zone: "b")), .markSlow(NodeID(2), milliseconds: 9),
         .record(decision),
-        .chooseVoters,
+        .chooseVoters, .amendPlan(from: nil, to: Plan(voters: ["north": 1])),
     ]
 
     @Test("Changes count from the entry's time, keep a node's role, and survive a restart")
@@ -25,6 +25,7 @@ struct TopologyTests {
         try bench.reload()
         var topology = bench.machine.topology
         #expect(report.topology == topology)
+        #expect(topology.plan?.sites == ["east", "west"])
         #expect(topology.pausedUntil == UInt64.max)
         #expect(topology.tokens.map(\.expiresAt) == [105])
         #expect(topology.slowNode(at: 108) == NodeID(2))

@@ -7,7 +7,7 @@ struct Autopilot: Sendable {
     private struct Watch: Sendable {
         var silentSince: ClockReading?
         var healthySince: ClockReading?
-        var hadBodiesAt: ClockReading?
+        var unhealthySince: ClockReading?
     }
 
     private var term = Term.zero
@@ -23,7 +23,7 @@ struct Autopilot: Sendable {
     mutating func advance(
         isUrgent: Bool = false, _ membership: inout Membership, _ transfer: inout LeadershipTransfer, _ local: inout LocalNode
     ) {
-        guard local.isLeader, local.topology.plan != nil || local.isDraining(local.id) else { return }
+        guard local.isLeader, !local.isTentative, local.topology.plan != nil || local.isDraining(local.id) else { return }
         if let lookedAt {
             let elapsed = local.now.milliseconds(since: lookedAt)
             let period = local.settings.autopilot.lookMilliseconds
@@ -68,16 +68,15 @@ struct Autopilot: Sendable {
             watch.silentSince = local.isHeard(id) ? nil : max(watch.silentSince ?? now, local.peers[id]?.heardAt ?? .zero)
             let isHealthy = local.status(of: id, at: now) == .healthy && local.vitals(of: id)?.isReady == true
             watch.healthySince = isHealthy ? watch.healthySince ?? now : nil
-            if isHealthy, local.bodyReport(of: id)?.isWhole == true { watch.hadBodiesAt = now }
+            watch.unhealthySince = isHealthy ? nil : watch.unhealthySince ?? now
             watches[id] = watch
 
             var node = Situation.Node(id, local.topology.profile(of: id), isVoter: configuration.hasVoter(id))
             node.silentFor = watch.silentSince.map { now.milliseconds(since: $0) }
             node.healthyFor = watch.healthySince.map { now.milliseconds(since: $0) }
             node.slowFor = local.slowMilliseconds(of: id)
-            // Under load a learner often lacks the newest bodies for a moment. `Membership` makes the exact check.
-            node.hasBodies =
-                watch.hadBodiesAt.map { now.milliseconds(since: $0) < local.settings.membership.stepMilliseconds } ?? false
+            node.unhealthyFor = watch.unhealthySince.map { now.milliseconds(since: $0) }
+            node.hasBodies = local.keepsUpWithBodies(id)
             node.isDraining = local.isDraining(id)
             situation.nodes.append(node)
         }

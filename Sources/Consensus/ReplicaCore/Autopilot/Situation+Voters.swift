@@ -25,8 +25,20 @@ extension Situation {
         guard silent.count < 2 else {
             return Advice(.blocked, "\(Phrase.nodes(silent.map(\.id))) are silent, and no voter is replaced while two are")
         }
-        if let dead = silent.first { return replacement(of: dead, plan) }
-        return rearrangement(plan)
+        guard let dead = silent.first else { return rearrangement(plan) }
+        let advice = replacement(of: dead, plan)
+        // A voter that nothing can replace must not keep the other sites short of theirs.
+        if advice.status.state == .blocked, let other = rearrangement(plan), other.action != nil { return other }
+        return advice
+    }
+
+    /// A voter that responds is never replaced, because it may be catching up. But the plan is not met without it.
+    func healthAdvice(_ plan: Plan) -> Advice? {
+        let unhealthy = voters.filter { $0.silentFor == nil }.compactMap { node in node.unhealthyFor.map { (node.id, $0) } }
+        guard let (node, length) = unhealthy.max(by: { $0.1 < $1.1 }) else { return nil }
+        let reason = "node \(node) responds, but has not been healthy for \(Phrase.duration(length))"
+        guard length >= plan.replaceAfter else { return Advice(.waiting, reason) }
+        return Advice(.blocked, "\(reason); repair it, or stop it to have it replaced")
     }
 
     private func replacement(of dead: Node, _ plan: Plan) -> Advice {

@@ -9,6 +9,8 @@ package struct Situation: Sendable {
         package var isVoter: Bool
         package var silentFor: UInt64?
         package var healthyFor: UInt64?
+        /// Silence counts too, so that a restart does not hide it.
+        package var unhealthyFor: UInt64?
         package var slowFor: UInt64?
         package var hasBodies = true
         package var isDraining = false
@@ -73,10 +75,12 @@ package struct Situation: Sendable {
         if areMembersChanging {
             candidates.append(Advice(.waiting, "a change of members is under way"))
         } else {
-            candidates += [voterAdvice(plan), leaderSiteAdvice(plan)]
+            candidates += [voterAdvice(plan), healthAdvice(plan), leaderSiteAdvice(plan)]
         }
         let all = (candidates + [reapAdvice(plan)]).compactMap { $0 }
-        var advice = all.first { $0.action != nil } ?? all.first ?? Advice(.steady, "the plan is met")
+        // A countdown must not hide what needs an operator.
+        let urgent = all.first { $0.action != nil } ?? all.first { $0.status.state == .blocked }
+        var advice = urgent ?? all.first ?? Advice(.steady, "the plan is met")
         if topology.isPaused(at: time) {
             let end =
                 topology.pausedUntil == .max ? "until it is resumed" : "for \(Phrase.duration(topology.pausedUntil - time))"

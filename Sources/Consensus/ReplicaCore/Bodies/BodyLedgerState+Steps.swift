@@ -119,6 +119,7 @@ extension BodyLedgerState {
         case .pass: return nextPassStep(at: now)
         case .refill: return nextRefillStep()
         case .report:
+            forgetArrivals()
             let report = report
             guard report != upkeep.reported,
                 !upkeep.isFetching || now.milliseconds(since: upkeep.reportedAt) >= Upkeep.reportMilliseconds

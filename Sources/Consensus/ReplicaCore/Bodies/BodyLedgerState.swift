@@ -29,6 +29,8 @@ package struct BodyLedgerState: Sendable {
     }
 
     package static let orphanCountMax = 100_000
+    /// Several seconds of the fastest stream of bodies. A node that lacks more is not keeping up.
+    private static let newCountMax = 8192
 
     let settings: BodyLedgerSettings
     /// A reader keeps no bodies, so it misses none. It still finds its orphans.
@@ -52,6 +54,8 @@ package struct BodyLedgerState: Sendable {
     private(set) var unchecked: [StoredBody] = []
     /// The value of `index` before the first of those was referenced.
     private var checkedIndex = LogIndex.zero
+    /// For new bodies that are not known to be here: an entry up to which nothing referred to them.
+    private var newAfter: [BodyID: LogIndex] = [:]
     /// Bodies that peers are sending, how often, and what happened to them meanwhile.
     private(set) var receptions: [BodyID: (count: Int, referenced: UInt64?, isReleased: Bool)] = [:]
     /// The newest that were released: what peers send of them is on its way yet, slower than the log was.
@@ -79,8 +83,13 @@ package struct BodyLedgerState: Sendable {
     /// - Parameter index: all references by entries up to this one were told.
     package mutating func referenced(_ bodies: [StoredBody], upTo index: LogIndex) {
         if unchecked.isEmpty { checkedIndex = self.index }
-        self.index = max(self.index, index)
+        let before = self.index
+        self.index = max(before, index)
         for body in bodies {
+            // A pass may have moved the index beyond the entry.
+            if before < index, missing[body.id] == nil, newAfter[body.id] == nil, newAfter.count < Self.newCountMax {
+                newAfter[body.id] = before
+            }
             orphanedSince[body.id] = nil
             // A view shows a reference before the ledger is told of it.
             upkeep.expected.remove(body.id)
@@ -124,6 +133,7 @@ package struct BodyLedgerState: Sendable {
         missing = [:]
         listedByteCount = 0
         backlog = nil
+        newAfter = [:]
         unchecked = []
         isPassDue = true
         index = .zero
@@ -277,10 +287,22 @@ package struct BodyLedgerState: Sendable {
     /// What is known to be missing.
     package var report: BodyReport {
         guard hasLookedForAll else { return .unknown }
-        let coming = receptions.values.compactMap { $0.isReleased ? nil : $0.referenced }
-        return BodyReport(
-            missingCount: UInt64(missingCount + coming.count), missingByteCount: missingByteCount + coming.reduce(0, +),
-            index: unchecked.isEmpty ? index : checkedIndex)
+        let coming = receptions.compactMapValues { $0.isReleased ? nil : $0.referenced }
+        var report = BodyReport(
+            missingCount: UInt64(missingCount + coming.count), missingByteCount: missingByteCount + coming.values.reduce(0, +),
+            index: countedIndex)
+        if !report.isWhole, backlog == nil, missing.count <= newAfter.count {
+            report.heldIndex = (Array(missing.keys) + coming.keys).reduce(countedIndex) { min($0, newAfter[$1] ?? .zero) }
+        }
+        return report
+    }
+
+    private var countedIndex: LogIndex { unchecked.isEmpty ? index : checkedIndex }
+
+    /// - Precondition: no files are being looked for.
+    mutating func forgetArrivals() {
+        guard !newAfter.isEmpty else { return }
+        newAfter = newAfter.filter { missing[$0.key] != nil || receptions[$0.key] != nil || $0.value >= countedIndex }
     }
 }
 

@@ -43,7 +43,7 @@ extension LocalNode {
         var chosen: [NodeID] = []
         while chosen.count < current.count {
             let ranks = candidates.map { node -> (Int, Int, Int) in
-                let isFit = status(of: node, at: now) == .healthy && bodyReport(of: node)?.isWhole == true && !isDraining(node)
+                let isFit = status(of: node, at: now) == .healthy && keepsUpWithBodies(node) && !isDraining(node)
                 let neighborCount = chosen.count { topology.profile(of: $0) == topology.profile(of: node) }
                 return (current.hasSorted(node) ? 0 : 1, isFit ? 0 : 1, neighborCount)
             }
@@ -63,6 +63,17 @@ extension LocalNode {
         let share = progress.match.rawValue.multipliedFullWidth(by: 1000)
         let needed = core.lastIndex.rawValue.multipliedFullWidth(by: UInt64(policy.caughtUpThousandths))
         let isNearlyThere = (share.high, share.low) >= (needed.high, needed.low)
-        return isNearlyThere && core.lastIndex - progress.match <= policy.gapCountMax || keepsUp(node)
+        if core.roundTripTicks[node] != nil, keepsUp(node) { return true }
+        return isNearlyThere && core.lastIndex - progress.match <= policy.gapCountMax
+    }
+
+    /// It lacks only bodies that are so new that a change of voters can wait for them. That change makes the exact check.
+    func keepsUpWithBodies(_ node: NodeID) -> Bool {
+        guard let report = bodyReport(of: node) else { return false }
+        if report.isWhole { return true }
+        guard report.heldIndex > .zero, let lag = peers.lag.milliseconds(behind: report.heldIndex, at: now) else {
+            return false
+        }
+        return lag < settings.membership.stepMilliseconds
     }
 }

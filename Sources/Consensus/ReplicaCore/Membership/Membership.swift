@@ -243,6 +243,9 @@ struct Membership: Sendable {
         } else {
             return .wait
         }
+        if operation.takesSpare {
+            return .finish(.refused(.because(.conflict, "node \(node) did not catch up in time, and remains a spare")))
+        }
         return propose([MembershipStep(.remove, node)], operation, &local) { .takingBack($0, refusal) }
     }
 
@@ -251,7 +254,7 @@ struct Membership: Sendable {
     /// The learners have been members for a while, so they get only one step's time, and stay members if they fail.
     ///
     /// - Returns: nil if all that are to get a vote have the log and the bodies.
-    private mutating func awaitSpares(among voters: [NodeID], _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
+    private func awaitSpares(among voters: [NodeID], _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
         if operation.isTentative {
             // What the autopilot decided by may have changed since.
             let silentCount = local.core.configuration.voters.count { !local.isHeard($0) }
@@ -261,11 +264,11 @@ struct Membership: Sendable {
         for node in voters where !local.core.configuration.hasVoter(node) {
             guard local.core.configuration.learners.hasSorted(node) else { return .finish(.refused(.notMember(node))) }
             if let refusal = local.objection(toVoter: node) { return .finish(.refused(refusal)) }
-            let missing = local.bodyReport(of: node)?.missingCount(upTo: operation.bodiesIndex)
-            if missing == 0 { self.operation?.holders.insert(node) }
+            let bodies = local.bodyReport(of: node) ?? .unknown
             if !local.isHeard(node) {
                 obstacle = "node \(node) is not responding"
-            } else if self.operation?.holders.contains(node) != true {
+            } else if !bodies.holdsAll(upTo: operation.bodiesIndex) {
+                let missing = bodies.missingCount(upTo: operation.bodiesIndex)
                 obstacle =
                     missing.map { "node \(node) lacks \($0) of the bodies" } ?? "node \(node) has not confirmed its bodies"
             } else if !local.hasLog(node), obstacle == nil {
@@ -352,7 +355,9 @@ struct Membership: Sendable {
         }
         let since = transition ?? local.applied
         transition = since
-        if bodiesLacking(among: local.core.configuration.voters, upTo: since, local) == 0 { local.core.leaveJoint() }
+        let voters = local.core.configuration.voters
+        let holderCount = voters.count { local.bodyReport(of: $0)?.holdsAll(upTo: since) == true }
+        if holderCount > voters.count / 2 { local.core.leaveJoint() }
     }
 
     // MARK: The end

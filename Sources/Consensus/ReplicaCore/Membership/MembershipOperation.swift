@@ -59,8 +59,8 @@ struct MembershipOperation: Sendable {
     var missingByteCount = UInt64.max
     /// Since when another change has kept this step from being proposed.
     var blockedAt: ClockReading?
-    /// The future voters that have reported all bodies up to `bodiesIndex`. Under load they seldom lack none at the same time.
-    var holders: Set<NodeID> = []
+    /// The new node was a learner on purpose before this began, and stays one if this fails.
+    let takesSpare: Bool
     /// What the history is to say of a change of voters.
     var decision: Decision?
     /// The plan that was in force when it began.
@@ -116,6 +116,8 @@ struct MembershipOperation: Sendable {
         bodiesIndex = local.core.commit
         lastIndex = local.core.lastIndex
         plan = local.activePlan
+        let hasSpares = local.topology.plan != nil || local.topology.areVotersChosen || !local.topology.tokens.isEmpty
+        takesSpare = caller != nil && hasSpares && configuration.learners.contains { $0 == newcomer?.node }
     }
 
     /// The new node has stored nearly all of the log, but it learns of the bodies in it only as it applies the entries.

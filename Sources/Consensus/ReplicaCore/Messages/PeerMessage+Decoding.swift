@@ -35,11 +35,7 @@ extension BytesReader {
         case .snapshotAnswer:
             return .snapshotAnswer(SnapshotAnswer(id: try readSnapshotID(), result: try readCode("snapshot answer")))
         case .bootstrap: return .bootstrap(try readBootstrap())
-        case .status:
-            return .status(
-                NodeStatus(
-                    version: ClusterVersion(try readUInt32()), applied: try readIndex("applied"),
-                    isEmpty: try readBool("is empty"), bodies: try readBodyReport()))
+        case .status: return .status(try readStatus())
         case .freeSpace: return .freeSpace(try readUInt64())
         case .health: return .health(try readHealthReport())
         case .autopilot: return .autopilot(try readAutopilotStatus())
@@ -68,10 +64,17 @@ extension BytesReader {
         return record
     }
 
-    private mutating func readBodyReport() throws(DecodingFault) -> BodyReport {
+    private mutating func readStatus() throws(DecodingFault) -> NodeStatus {
+        let (version, applied) = try (ClusterVersion(readUInt32()), readIndex("applied"))
+        let (isEmpty, hasHeldIndex) = try readFlags("status")
         let count = try readUInt64()
-        return BodyReport(
+        var bodies = BodyReport(
             missingCount: count == .max ? nil : count, missingByteCount: try readUInt64(), index: LogIndex(try readUInt64()))
+        if hasHeldIndex {
+            bodies.heldIndex = try readIndex("held")
+            guard bodies.heldIndex > .zero else { throw .invalid(field: "held") }
+        }
+        return NodeStatus(version: version, applied: applied, isEmpty: isEmpty, bodies: bodies)
     }
 
     /// One byte that is the raw value of a case.

@@ -45,10 +45,12 @@ extension [UInt8] {
             append(.status)
             appendLittleEndian(status.version.rawValue)
             appendLittleEndian(status.applied.rawValue)
-            append(status.isEmpty ? 1 : 0)
+            let hasHeldIndex = status.bodies.heldIndex > .zero
+            append(UInt8(status.isEmpty ? 1 : 0) | UInt8(hasHeldIndex ? 2 : 0))
             appendLittleEndian(status.bodies.missingCount ?? .max)
             appendLittleEndian(status.bodies.missingByteCount)
             appendLittleEndian(status.bodies.index.rawValue)
+            if hasHeldIndex { appendLittleEndian(status.bodies.heldIndex.rawValue) }
         case .freeSpace(let byteCount):
             append(.freeSpace)
             appendLittleEndian(byteCount)

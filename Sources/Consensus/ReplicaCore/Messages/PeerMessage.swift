@@ -317,8 +317,11 @@ package struct BodyReport: Hashable, Sendable {
     /// Nil: it has not looked for all of them yet.
     package var missingCount: UInt64?
     package var missingByteCount: UInt64
+    /// While some are missing: no entry up to this one names any of them. Older builds must be told zero.
+    package var heldIndex: LogIndex
 
-    package init(missingCount: UInt64?, missingByteCount: UInt64, index: LogIndex) {
+    package init(missingCount: UInt64?, missingByteCount: UInt64, index: LogIndex, heldIndex: LogIndex = .zero) {
+        self.heldIndex = heldIndex
         self.index = index
         self.missingCount = missingCount
         self.missingByteCount = missingByteCount
@@ -332,6 +335,9 @@ package struct BodyReport: Hashable, Sendable {
 
     /// Bodies that are lacking of those that entries up to that one name, and perhaps later ones; nil: it is not known.
     package func missingCount(upTo index: LogIndex) -> UInt64? { self.index >= index ? missingCount : nil }
+
+    /// Under a stream of large writes, a distant node always lacks the newest bodies. They do not count here.
+    package func holdsAll(upTo index: LogIndex) -> Bool { (isWhole ? self.index : heldIndex) >= index }
 }
 
 /// Why a node takes no notice of another one's messages.

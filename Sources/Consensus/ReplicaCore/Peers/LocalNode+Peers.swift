@@ -68,8 +68,11 @@ extension LocalNode {
         }
     }
 
+    /// In a form that every build can read.
     var status: NodeStatus {
-        NodeStatus(version: settings.version, applied: applied, isEmpty: genesis == nil, bodies: bodies)
+        var status = NodeStatus(version: settings.version, applied: applied, isEmpty: genesis == nil, bodies: bodies)
+        status.bodies.heldIndex = .zero
+        return status
     }
 
     mutating func connected(_ peer: NodeID) {
@@ -92,7 +95,11 @@ extension LocalNode {
         case .bootstrapping(let bootstrap):
             for other in bootstrap.others { send(.bootstrap(bootstrap.report), to: other) }
         case .member:
-            for receiver in statusReceivers { send(.status(status), to: receiver) }
+            for receiver in statusReceivers {
+                var status = self.status
+                if version >= .sites, core.configuration.members.hasSorted(receiver) { status.bodies = bodies }
+                send(.status(status), to: receiver)
+            }
             if let freeByteCount, version >= .freeSpace {
                 for member in core.configuration.members where member != id { send(.freeSpace(freeByteCount), to: member) }
             }

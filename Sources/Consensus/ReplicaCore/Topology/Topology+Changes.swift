@@ -12,6 +12,7 @@ extension Topology {
         case .setPlan(let plan):
             self.plan = plan
             if plan == nil { (pausedUntil, slowMark) = (0, nil) }
+        case .amendPlan(let old, let new): if plan == old { apply(.setPlan(new), at: time) }
         case .pause(let milliseconds): pausedUntil = end(after: milliseconds)
         case .resume: pausedUntil = 0
         case .addToken(var token, let milliseconds):

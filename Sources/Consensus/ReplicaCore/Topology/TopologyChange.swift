@@ -4,6 +4,8 @@ package import Raft
 package enum TopologyChange: Hashable, Sendable {
     /// Nil turns the autopilot off.
     case setPlan(Plan?)
+    /// Sets the plan only if it is still the one that the caller has read.
+    indirect case amendPlan(from: Plan?, to: Plan?)
     /// `UInt64.max`: until it is resumed.
     case pause(milliseconds: UInt64)
     case resume
@@ -28,7 +30,7 @@ package enum TopologyChange: Hashable, Sendable {
     /// Why no cluster would take this change from an operator.
     package var defect: String? {
         switch self {
-        case .setPlan(let plan): return plan?.defect
+        case .setPlan(let plan), .amendPlan(_, let plan): return plan?.defect
         case .pause(let milliseconds): return milliseconds > 0 ? nil : "a pause must be longer than zero"
         case .addToken(let token, let milliseconds):
             guard token.hash.count == JoinToken.hashByteCount, token.nodes.isEmpty else { return "the token is malformed" }

@@ -122,6 +122,12 @@ struct TopologyCommands: Sendable {
         let topology = local.topology
         switch change {
         case .setPlan(let plan?): try check(plan, local)
+        case .amendPlan(let old, let new):
+            // A command may be repeated after an election.
+            guard topology.plan == old || topology.plan == new else {
+                throw .because(.conflict, "the plan was changed at the same time; check it and try again")
+            }
+            return try checked(.setPlan(new), at: time, local)
         case .pause, .resume:
             guard topology.plan != nil else { throw .because(.conflict, "the autopilot is off, because no plan is set") }
         case .addToken:
