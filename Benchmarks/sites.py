@@ -367,6 +367,12 @@ PARTS = {
 }
 
 
+def exit_once(number: int, _: object) -> None:
+    # timeout(1) sends its signal twice, and the second must not interrupt the cleanup.
+    signal.signal(number, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench sites")
     parser.add_argument("--only", type=some_of(PARTS), default=list(PARTS))
@@ -382,7 +388,7 @@ def main() -> int:
     if "reader" in options.only and options.rounds > NODE_COUNT_MAX - 3:
         parser.error(f"--rounds can be at most {NODE_COUNT_MAX - 3} for the part reader")
     for ending in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(ending, lambda number, _: sys.exit(128 + number))
+        signal.signal(ending, exit_once)
     say(f"{os.cpu_count()} processors, load average {os.getloadavg()[0]:.2f}")
     has_failed = False
     with scratch_directory(parser, options.directory) as scratch:
