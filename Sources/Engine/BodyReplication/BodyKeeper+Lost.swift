@@ -1,4 +1,4 @@
-import BodyIdentity
+package import BodyIdentity
 import Engines
 package import KeyValueStore
 import Logging
@@ -145,7 +145,7 @@ extension BodyKeeper {
         } catch { throw error as? EngineError ?? EngineError(.unavailable, "the bodies cannot be listed: \(error)") }
     }
 
-    private func absent(_ bodies: [StoredBody], from nodes: [NodeID]) async throws -> [BodyID] {
+    package func absent(_ bodies: [StoredBody], from nodes: [NodeID]) async throws -> [BodyID] {
         var ids = bodies.map(\.id)
         if nodes.contains(exchange.node) { ids = zip(ids, try await store.contains(ids)).filter { !$0.1 }.map(\.0) }
         for node in nodes where node != exchange.node && !ids.isEmpty {

@@ -34,7 +34,8 @@ package final class BodyKeeper: BodyFallback {
 
     package init(
         _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
-        onReport: @escaping @Sendable (BodyReport) -> Void, commit: @escaping @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
+        onReport: @escaping @Sendable (BodyReport) -> Void,
+        commit: @escaping @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     ) {
         self.exchange = exchange
         ledger = exchange.ledger

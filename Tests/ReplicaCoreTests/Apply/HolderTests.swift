@@ -42,7 +42,8 @@ struct HolderTests {
         var bench = try ApplyBench()
         try bench.apply(.raiseVersion(.sites))
         let report = try Self.apply(&bench, .change(.recoverBodies([Self.body.id])), sequenceNumber: 10, holders: holders)
-        let isRefused = if case .applied(.change(.failure(.tooFewHolders))) = report.operations[0].result { true } else { false }
+        let isRefused =
+            if case .applied(.change(.failure(.tooFewHolders))) = report.operations[0].result { true } else { false }
         #expect(isRefused == (holders != [1, 3]))
     }
 

@@ -55,7 +55,8 @@ struct BodyStoreContractTests {
             let changes: [MetadataChange] = try bodies.map { body in
                 .putObject(
                     PutObject(
-                        bucket: BucketReference(name: "bucket", requiredOwner: nil), key: try ObjectKey(Array("\(body.id)".utf8)),
+                        bucket: BucketReference(name: "bucket", requiredOwner: nil),
+                        key: try ObjectKey(Array("\(body.id)".utf8)),
                         body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: owner))
             }
             if case .refused(_, let error) = try await engine.commit(changes) { throw error }

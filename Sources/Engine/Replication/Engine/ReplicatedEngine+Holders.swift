@@ -61,8 +61,9 @@ extension ReplicatedEngine {
         switch command {
         case .remove(let leaver, isForced: false), .replace(let leaver, _, _), .leave(let leaver):
             guard await keeper.hasLostBodies(on: leaver) else { break }
-            let reason = "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
-            return .refused(.because(.conflict, reason))
+            let reason =
+                "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
+            return .refused(.topology(TopologyRefusal(.conflict, reason)))
         default: break
         }
         return await node.ask(command, timeoutMilliseconds: timeoutMilliseconds)
