@@ -4,10 +4,10 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 
 import pytest
-
 from support.admin import ask, rustfs_admin
 from support.cluster import BINARY, ENVIRONMENT, ROOT, free_port_row, wait_until
 from support.server import Server
@@ -236,6 +236,59 @@ def test_a_reader_serves_large_bodies_leaves_and_comes_back_by_itself(own_sites)
     reader.start()
     serves_as(4)
     assert (reader.data / "notes").exists()
+
+
+def test_no_cleanup_deletes_foreign_files_or_follows_a_link(own_sites, tmp_path):
+    backups = tmp_path / "backups"
+    backups.mkdir()
+    for name in ("manifest", "2026-01-31"):
+        (backups / name).write_text("not the node's")
+    before = contents(backups)
+    cluster = own_sites(ALONE).start()
+    reader = cluster.join(role="reader")
+    snapshots = reader.data / "raft" / "snapshot"
+    reader.kill()
+    shutil.rmtree(snapshots / "incoming")
+    for name in ("backups", "incoming", "taking", "2026-10"):
+        (snapshots / name).symlink_to(backups)
+    cluster.wait_until_ready(nodes=[reader.start()])
+    assert contents(backups) == before
+
+    assert reader.stop() == 0
+    words = refusal(reader)
+    assert words.startswith(f"rustfs-metadata: {reader.data} ") and "'backups'" in words
+    assert contents(backups) == before and set(cluster.members()) == {1}
+    (snapshots / "backups").unlink()
+    cluster.wait_until_ready(nodes=[reader.start()])
+
+
+def test_a_reader_joins_at_the_address_of_a_dead_one_and_after_a_start_that_no_leader_reached(own_sites):
+    cluster = own_sites(ALONE).start()
+    voter, reader = cluster.node(1), cluster.join(role="reader")
+    put(voter, "/photos")
+
+    def start_empty():
+        reader.kill()
+        shutil.rmtree(reader.data)
+        reader.data.mkdir()
+        cluster.write_configuration(reader)
+        return cluster.admitted(reader.start())
+
+    cluster.wait_until_ready(nodes=[start_empty()])
+    put(reader, "/photos/large", LARGE)
+    assert set(cluster.members(voter)) == {1, 2, 3}
+
+    with socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        reader.environment["RUSTFS_ADVERTISE_ADDRESS"] = f"127.0.0.1:{deaf.getsockname()[1]}"
+        assert start_empty().number == 4
+        del reader.environment["RUSTFS_ADVERTISE_ADDRESS"]
+        cluster.run("autopilot", "set", "--voters", "east=1", "--reap-readers-after", "1s", node=voter)
+        reader.kill()
+        wait_until(lambda: set(cluster.members(voter)) == {1}, 60, lambda: autopilot(cluster))
+    cluster.run("autopilot", "off")
+    cluster.wait_until_ready(nodes=[reader.start()])
+    assert get(reader, "/photos/large") == LARGE
 
 
 def test_the_script_starts_two_sites_and_starts_them_again(tmp_path):

@@ -1,4 +1,5 @@
 import FileAccess
+import Foundation
 import Testing
 
 /// What every file system of ours does alike, so that what passes on the one in memory holds on the disk.
@@ -117,6 +118,19 @@ import Testing
         try tested.fileSystem.makeDirectory(path)
         try tested.fileSystem.removeDirectory(path)
         #expect(try tested.fileSystem.list(tested.root) == [])
+    }
+
+    @Test("Removal takes symbolic links away, and leaves their targets alone")
+    func removalOfLinks() throws {
+        let tested = try TestedFileSystem(.posix)
+        for name in ["d/e", "other"] { try tested.fileSystem.makeDirectories(tested.path(name)) }
+        try tested.fileSystem.open(tested.path("other/file"), .createNew).write([1])
+        for (link, target) in ["top": "other", "d/e/deep": "other", "d/dangling": "nothing", "d/loop": "d/loop"] {
+            try FileManager.default.createSymbolicLink(atPath: tested.path(link), withDestinationPath: tested.path(target))
+        }
+        for name in ["top", "d"] { try tested.fileSystem.removeAll(tested.path(name)) }
+        #expect(try tested.fileSystem.list(tested.root) == ["other"])
+        #expect(try tested.fileSystem.list(tested.path("other")) == ["file"])
     }
 
     @Test("Directories are made once, listed without dots, and told from files", arguments: TestedFileSystem.Kind.allCases)

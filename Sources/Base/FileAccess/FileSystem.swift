@@ -13,6 +13,7 @@ package protocol FileSystem: Sendable {
     /// Replaces what `target` names, atomically: at any time it is the old file or the new one.
     func rename(_ source: String, to target: String) throws(FileSystemError)
     /// Removes a file's name. Handles that are open stay readable.
+    /// - Throws: `.isDirectory`, but not for a symbolic link to one.
     func unlink(_ path: String) throws(FileSystemError)
     /// Gives a file a second name, which must be free. Both are the file; its bytes go with the last one.
     /// - Throws: `.cannotLink` where it has to be copied instead: the names would be on different file systems, or theirs has no
@@ -104,23 +105,32 @@ extension FileSystem {
     }
 
     /// Removes what `path` names, file or directory, with all that is in it; nothing if there is nothing. Not durable by itself.
+    ///
+    /// It enters only directories that rmdir(2) reports as not empty. So it removes a symbolic link and not its target, and fails at
+    /// a mount point (EBUSY) without touching that disk. Comparing device numbers would miss bind mounts.
     package func removeAll(_ path: String) throws(FileSystemError) {
         // A directory stands a second time in front of what is in it: by then it is empty.
         var rest: [(path: String, isEmptied: Bool)] = [(path, false)]
         while let (path, isEmptied) = rest.popLast() {
-            do throws(FileSystemError) {
-                if isEmptied {
-                    try removeDirectory(path)
-                } else if try status(path).isDirectory {
-                    rest.append((path, true))
-                    for name in try list(path) { rest.append(("\(path)/\(name)", false)) }
-                } else {
-                    try unlink(path)
+            if !isEmptied, try removeUnlessDirectory(path) { continue }
+            do throws(FileSystemError) { try removeDirectory(path) } catch {
+                if error.code == .notFound { continue }
+                guard error.code == .exists, !isEmptied else { throw error }
+                rest.append((path, true))
+                do throws(FileSystemError) { rest += try list(path).map { ("\(path)/\($0)", false) } } catch {
+                    guard error.code == .notFound else { throw error }
                 }
-            } catch {
-                guard error.code == .notFound || error.code == .notDirectory else { throw error }
             }
         }
+    }
+
+    /// Removes a file or a symbolic link, if there is one. - Returns: false for a directory, which stays.
+    package func removeUnlessDirectory(_ path: String) throws(FileSystemError) -> Bool {
+        do throws(FileSystemError) { try unlink(path) } catch {
+            if error.code == .isDirectory { return false }
+            guard error.code == .notFound || error.code == .notDirectory else { throw error }
+        }
+        return true
     }
 
     /// Whether there is a file of that name; a directory is none.

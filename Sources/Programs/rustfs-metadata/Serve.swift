@@ -92,7 +92,7 @@ struct Serve: AsyncParsableCommand {
             ).run()
         } catch {
             logger.critical("The server is exiting with an error", metadata: ["error": "\(error)"])
-            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            LineWriter.standardError.write("rustfs-metadata: \((error as? MetadataError)?.message ?? "\(error)")")
             throw ExitCode.cannotRun
         }
     }

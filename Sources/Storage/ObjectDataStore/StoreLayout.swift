@@ -43,6 +43,12 @@ struct StoreLayout: Sendable {
     static func isDirectoryName(_ name: String) -> Bool { directoryByte(name) != nil }
 }
 
+extension ObjectDataStore {
+    package static func ownsRootEntry(named name: String) -> Bool {
+        StoreLayout.rootNames.contains(name) || StoreLayout.isDirectoryName(name)
+    }
+}
+
 /// The name of a body's file while it is written. It says which start's writer it is, because several may write one body, and because
 /// a body that came from another node says nothing of this store's starts.
 struct TemporaryName: Sendable, CustomStringConvertible {

@@ -29,6 +29,16 @@ struct DirectoryClearingTests {
         }
     }
 
+    @Test("What a crash has left is deleted, and what others have put there stays")
+    func knownNames() throws {
+        let node = try marked()
+        try node.create(
+            "/fast-disk/kv/STORE.new", "/fast-disk/kv/exporting-1f/CURRENT", "/snapshots/taking.tmp/a", "/log/MARK.new")
+        for part in parts { try node.create("\(part)/backups/file") }
+        try DirectoryClearing.clear(data: "/data", parts: parts, node.disk)
+        for part in parts { #expect(try node.disk.list(part) + node.disk.list("\(part)/backups") == ["backups", "file"]) }
+    }
+
     @Test("A directory with another node's mark, or with none, is left alone")
     func foreign() throws {
         let node = try marked()

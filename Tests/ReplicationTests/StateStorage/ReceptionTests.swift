@@ -172,15 +172,15 @@ struct ReceptionTests {
             }
         }
         let later = "\(pair.snapshot.id.index.rawValue + 1)-9-00000000000000aa.archive"
-        let needless = ["1-1-00000000000000aa", "\(directoryName(pair.snapshot))-00000000000000bb.unpacking", "lost+found"]
+        let needless = ["1-1-00000000000000aa", "\(directoryName(pair.snapshot))-00000000000000bb.unpacking"]
         try pair.source.send(pair.snapshot, to: pair.target.storage)
         try pair.target.storage.finishReception(pair.snapshot.id)
-        try leave(needless + [later])
+        try leave(needless + [later, "lost+found"])
         try pair.target.install(pair.snapshot.id)
-        #expect(try pair.target.directory.names("raft/snapshot/incoming") == [later])
+        #expect(try pair.target.directory.names("raft/snapshot/incoming") == [later, "lost+found"])
         try leave(needless)
         let again = try StateBench(try pair.target.directory.crashed())
-        #expect(try again.directory.names("raft/snapshot/incoming") == [later])
+        #expect(try again.directory.names("raft/snapshot/incoming") == [later, "lost+found"])
         #expect(again.digest == pair.source.digest)
     }
 

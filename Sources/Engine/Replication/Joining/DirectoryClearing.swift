@@ -1,4 +1,7 @@
+import Engines
 package import FileAccess
+import ObjectDataStore
+import RaftStorage
 
 /// Empties the directories of a reader that has left its cluster. It blocks, and may be repeated after a crash.
 package enum DirectoryClearing {
@@ -6,25 +9,39 @@ package enum DirectoryClearing {
     package static let systemName = "lost+found"
 
     /// Each mark goes after what it vouches for, and a directory without this node's mark is left alone. So a different disk at one of
-    /// the paths loses nothing, even if it appears between two attempts.
-    ///
-    /// - Parameter parts: none of them contains `data`.
+    /// the paths loses nothing, even if it appears between two attempts. Names that a reader does not create stay too.
     package static func clear(data: String, parts: [String], _ fileSystem: any FileSystem) throws(FileSystemError) {
-        guard let own = try owner(of: "\(data)/\(DirectoryPart.data.markName)", fileSystem) else { return }
-        let mark = DirectoryPart.keyValue.markName
-        for part in parts {
-            guard try owner(of: "\(part)/\(mark)", fileSystem) == own else { continue }
-            try remove(try fileSystem.list(part).filter { $0 != mark && $0 != systemName }, in: part, fileSystem)
-            try remove([mark], in: part, fileSystem)
+        guard let own = try mark(at: "\(data)/\(DirectoryPart.data.markName)", fileSystem) else { return }
+        let markName = DirectoryPart.keyValue.markName
+        for path in parts {
+            guard let found = try mark(at: "\(path)/\(markName)", fileSystem), found.owner == own.owner else { continue }
+            if found.part == .keyValue { try ExportedCheckpoints.removeAll(in: path, fileSystem: fileSystem) }
+            try remove(try fileSystem.list(path).filter { $0 != markName && isOwn($0, in: found.part) }, in: path, fileSystem)
+            try remove([markName], in: path, fileSystem)
         }
         try remove([NodeIdentityFile.fileName], in: data, fileSystem)
         try remove([DirectoryPart.data.markName], in: data, fileSystem)
     }
 
-    private static func owner(of mark: String, _ fileSystem: any FileSystem) throws(FileSystemError) -> UInt64? {
-        guard try fileSystem.exists(mark) else { return nil }
-        let bytes = try fileSystem.readFile(mark, byteCountMax: DirectoryMark.byteCount + 1)
-        return DirectoryMark.Finding(decoding: bytes).mark?.owner
+    private static func isOwn(_ name: String, in part: DirectoryPart) -> Bool {
+        // What a crash has left half made has one of these endings.
+        let ending = [".new", ".tmp"].first { name.hasSuffix($0) } ?? ""
+        let stem = String(name.dropLast(ending.count))
+        if stem == part.markName { return true }
+        switch part {
+        case .data: return false
+        case .keyValue:
+            return StateStorage.isStoreFile(stem) || StorePointer(directoryName: stem) != nil
+                || [StorePointer.fileName, "DAMAGED", "DIVERGED"].contains(stem)
+        case .bodies: return ObjectDataStore.ownsRootEntry(named: stem)
+        case .log: return LogFormat.segmentNumber(stem) != nil
+        case .snapshots: return StoredSnapshot.isDirectoryName(stem) || ["incoming", "taking", "restoring"].contains(stem)
+        }
+    }
+
+    private static func mark(at path: String, _ fileSystem: any FileSystem) throws(FileSystemError) -> DirectoryMark? {
+        guard try fileSystem.exists(path) else { return nil }
+        return DirectoryMark.Finding(decoding: try fileSystem.readFile(path, byteCountMax: DirectoryMark.byteCount + 1)).mark
     }
 
     private static func remove(_ names: [String], in directory: String, _ fileSystem: any FileSystem) throws(FileSystemError) {

@@ -206,9 +206,15 @@ extension StateStorage {
         }
     }
 
+    private static func isReception(_ name: String) -> Bool {
+        let parts = name.prefix { $0 != "." }.split(separator: "-")
+        return parts.count == 3 && parts[2].count == 16 && parts.allSatisfy { $0.allSatisfy(\.isHexDigit) }
+    }
+
+    /// The directory may be a link to a disk that holds other files too.
     private func removeReceptions(where isGone: (String) -> Bool) throws(StateStorageError) {
         try StateStorageError.files { () throws(FileSystemError) in
-            for name in try fileSystem.list(paths.incoming) where isGone(name) {
+            for name in try fileSystem.list(paths.incoming) where Self.isReception(name) && isGone(name) {
                 try fileSystem.removeAll("\(paths.incoming)/\(name)")
             }
         }

@@ -187,6 +187,7 @@ extension StateStorage {
     /// The manifest goes first: what is left of it is no snapshot.
     private func remove(snapshotAt path: String) throws(StateStorageError) {
         try StateStorageError.files { () throws(FileSystemError) in
+            if try fileSystem.removeUnlessDirectory(path) { return }
             try fileSystem.removeAll("\(path)/\(SnapshotManifest.fileName)")
             try fileSystem.removeAll(path)
         }

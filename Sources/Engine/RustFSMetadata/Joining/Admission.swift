@@ -59,6 +59,11 @@ package struct Admission: Sendable {
         resolved.nodes = record.members.filter { $0.id != own.id } + [own]
         resolved.joins = true
         resolved.site = cluster.site ?? record.site
+        if resolved.site != record.site {
+            configuration.logger.notice(
+                "The node joined in another site, and stays there if its token named that site",
+                metadata: ["site": "\(record.site)"])
+        }
         resolved.zone = cluster.zone ?? (record.zone.isEmpty ? nil : record.zone)
         resolved.admission = record
         // The addresses were not in the configuration when that was checked.
@@ -132,8 +137,10 @@ package struct Admission: Sendable {
                 guard error.code == .notFound else { throw error }
                 continue
             }
-            guard names.allSatisfy({ $0 == DirectoryClearing.systemName }) else {
-                throw refusal("cannot join a cluster, because \(part) already holds data. Join with an empty directory")
+            if let name = names.filter({ $0 != DirectoryClearing.systemName }).min() {
+                throw refusal(
+                    "cannot join a cluster, because \(part) already holds data ('\(name)'). Move it away, or join with an empty directory"
+                )
             }
         }
     }
@@ -178,9 +185,11 @@ package struct Admission: Sendable {
 
     /// A reader without an invitation stays a member, because it could not come back. So does one that reaches no leader.
     package func leaveIfReader(_ engine: ReplicatedEngine) async {
-        guard Self.isReader(engine), configuration.cluster?.invitation != nil, !engine.node.isRemoved else { return }
+        guard Self.isReader(engine), let cluster = configuration.cluster, cluster.invitation != nil, !engine.node.isRemoved
+        else { return }
         do {
-            _ = try await ReplicatedMetadataEngine.carryOut(.leave(engine.node.identity.node), engine, Self.leavingDurationMax)
+            let timeout = min(cluster.requestTimeout, Self.leavingDurationMax)
+            _ = try await ReplicatedMetadataEngine.carryOut(.leave(engine.node.identity.node), engine, timeout)
             try await NIOThreadPool.singleton.runIfActive { try advance(from: .opened, to: .left) }
             configuration.logger.notice("The reader has left the cluster")
         } catch {
