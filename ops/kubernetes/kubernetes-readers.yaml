@@ -30,6 +30,17 @@ spec:
   ports:
     - {name: admin, port: 9100, targetPort: admin}
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: rustfs-readers
+spec:
+  maxUnavailable: 1
+  # A reader that cannot join must not block the draining of its machine.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app.kubernetes.io/name: rustfs-metadata-reader}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -44,6 +55,8 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: rustfs-metadata-reader}
+      # The emptyDir would otherwise keep the cluster autoscaler from removing the machine.
+      annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict: "true"}
     spec:
       automountServiceAccountToken: false
       # They would be variables RUSTFS_…, like the server's own.

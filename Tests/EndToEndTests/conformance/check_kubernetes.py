@@ -9,7 +9,6 @@ import subprocess
 
 import pytest
 import yaml
-
 from support.cluster import BINARY, ROOT, free_ports, wait_until
 
 
@@ -77,8 +76,7 @@ def api(tmp_path_factory):
 def test_every_object_is_accepted_without_a_warning_and_the_autoscaler_finds_its_target(api):
     for document in manifests():
         status, text, warning = api("POST", collection(document) + "?fieldValidation=Strict", document)
-        # Kubernetes 1.34 warns about its own default for headless services.
-        assert status == 201 and (warning is None or "SessionAffinity" in warning), (text, warning)
+        assert status == 201 and warning is None, (text, warning)
     target = only("HorizontalPodAutoscaler")["spec"]["scaleTargetRef"]
     status, text, _ = api("GET", f"{collection(target)}/{target['name']}/scale")
     assert status == 200 and json.loads(text)["status"]["selector"] == "app.kubernetes.io/name=rustfs-metadata-reader"
@@ -95,9 +93,12 @@ def test_the_optional_metric_is_accepted_and_a_misspelled_field_is_not(api):
     assert status == 400 and "behaviour" in text, text
 
 
-def test_readers_do_not_count_in_the_disruption_budget_of_the_voters():
-    labels = only("Deployment")["spec"]["template"]["metadata"]["labels"]
-    assert not only("PodDisruptionBudget")["spec"]["selector"]["matchLabels"].items() <= labels.items()
+@pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
+def test_voters_and_readers_each_count_only_in_their_own_disruption_budget(kind):
+    labels = only(kind)["spec"]["template"]["metadata"]["labels"]
+    budgets = [each for each in manifests() if each["kind"] == "PodDisruptionBudget"]
+    matching = [each["metadata"]["name"] for each in budgets if each["spec"]["selector"]["matchLabels"].items() <= labels.items()]
+    assert matching == [only(kind)["metadata"]["name"]]
 
 
 def test_the_server_accepts_the_arguments_of_a_reader(tmp_path):
