@@ -527,7 +527,7 @@ paths:
   /autopilot/plan:
     post:
       summary: Set or change the plan
-      description: An omitted field keeps its value. The first plan needs `voters`.
+      description: An omitted field keeps its value. The first plan needs `voters`. Returns 409 if the plan changes at the same time.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -622,7 +622,7 @@ paths:
       summary: Make the survivors a new cluster, or preview the loss
       description: |
         Send it to a survivor. With `accept_loss`, repeat it until the stage is `done`. The survivors restart on the way, so
-        expect dropped connections and 409 in between.
+        expect dropped connections, and 409 with the code `Busy` or `Unreachable`. Stop at `Refused`.
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/Promote" } } }
@@ -644,7 +644,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
     post:
       summary: Set a tenant's weight
-      description: Specify exactly one of `user`, `role` and `bucket`.
+      description: Specify exactly one of `user`, `role` and `bucket`. The tenant must exist, unless the weight is null.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -1608,6 +1608,7 @@ components:
         site: { type: string, description: "Defaults to the token's site." }
         zone: { type: string }
         id: { $ref: "#/components/schemas/NodeID" }
+        cluster_id: { type: string, description: "With `id`: the cluster whose state the node has." }
     Joined:
       type: object
       required: [id, cluster_id, role, site, members]
@@ -1630,7 +1631,7 @@ components:
         silent: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
         has_leader: { type: boolean }
         planned_voters: { type: integer }
-        lag_ms: { type: integer, description: "Of the responding voter or learner that is least behind." }
+        lag_ms: { type: integer, description: "Of the responding voter or learner that is least behind. Absent if this node hears no leader." }
         round_trip_ms: { type: integer, description: "From this node to the nearest other node of the site." }
         bodies_missing: { type: integer, description: "Of the voter or learner that lacks the fewest." }
     Sites:

@@ -58,10 +58,16 @@ struct JoinOperationTests {
 
     @Test(
         "A malformed join reaches no leader",
-        arguments: [("ff", "00"), ("ff", "f"), (":7000", ":x"), ("13", "0"), ("\"b\"", "\"b c\"")])
+        arguments: [("ff", "00"), ("ff", "f"), (":7000", ":x"), ("13", "0"), ("zone", "cluster_id"), ("\"b\"", "\"b c\"")])
     func malformed(old: String, new: String) async {
         #expect(await bench.ask(.POST, "/join", body: Self.body.replacing(old, with: new), token: secret).status == 400)
         #expect(bench.cluster.commands.count == 1)
+    }
+
+    @Test("A made-up token for another cluster is refused without asking the leader")
+    func stranger() async {
+        #expect(await bench.ask(.POST, "/join", body: Self.body, token: secret.replacing(".77.", with: ".78.")).status == 403)
+        #expect(await bench.cluster.topology().tokens.isEmpty)
     }
 
     @Test("The secret is shown once, even if it is mistaken for its id")

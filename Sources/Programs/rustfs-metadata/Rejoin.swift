@@ -34,7 +34,7 @@ struct Rejoin: AsyncParsableCommand {
         let invitation = ClusterConfiguration.Invitation(url: join, tokenFile: tokenFile, authorityFile: caFile)
         let done: Rejoining
         do { done = try await Rejoining.run(engine, invitation) } catch {
-            LineWriter.standardError.write("rustfs-metadata: \(error)")
+            LineWriter.standardError.write("rustfs-metadata: \((error as? MetadataError)?.message ?? "\(error)")")
             throw ExitCode.cannotRun
         }
         if let path = done.listPath {

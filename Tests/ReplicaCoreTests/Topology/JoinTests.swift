@@ -36,6 +36,7 @@ struct JoinTests {
         try expect(.denied, "another cluster") { $0.tokenHash[31] = 8 }
         try expect(.denied, "for site east") { $0.site = "west" }
         try expect(.invalid, "letters") { $0.zone = "a b" }
+        try expect(.invalid, "incarnation") { $0.incarnation = Incarnation(0) }
         try expect(.conflict, "too old") { $0.version = .outsideStores }
         try expect(.conflict, "node 2 is already running") { $0.address = Array("node-2".utf8) }
         try expect(.conflict, "not promoted") { $0.node = NodeID(9) }
@@ -48,6 +49,58 @@ struct JoinTests {
         try expect(.denied, "expired")
         try cluster.change(.revokeToken(id: token.id))
         try expect(.denied, "revoked")
+    }
+
+    @Test("A node cannot rejoin while the cluster counts on its log, or with the state that it was removed with")
+    func rejoining() throws {
+        let cluster = try TestCluster.east()
+        let learner = try cluster.startJoined()
+        let voter = cluster.followers[1]
+        let own = try #require(voter.replica?.local.cluster)
+        func request(_ node: TestNode, from origin: ClusterID, token: UInt8 = 0) -> JoinRequest {
+            var request = JoinRequest(disk: node.identity.incarnation.rawValue, token: token)
+            (request.node, request.cluster) = (node.node, origin)
+            return request
+        }
+        // A new leader does not know what the voter has acknowledged.
+        voter.crash()
+        let former = try #require(cluster.leader)
+        former.crash()
+        try former.begin(at: cluster.now)
+        let leader = try cluster.awaitLeader()
+        try cluster.putAndWait("key", 1, on: leader)
+        cluster.run(milliseconds: 500)
+        for node in [voter, learner] {
+            try cluster.expectRefusal(of: .join(request(node, from: ClusterID(~own.rawValue))), .conflict, "remove-node")
+            try cluster.expectRefusal(of: .join(request(node, from: own, token: 1)), .denied, "member token")
+            #expect(try cluster.admit(request(node, from: own)).node == node.node)
+        }
+        #expect(try cluster.answer(to: .leave(learner.node)) == .done)
+        try cluster.expectRefusal(of: .join(request(learner, from: own)), .conflict, "was removed")
+    }
+
+    @Test("Without a state, only a reader believes a peer that calls it removed", arguments: MemberRole.allCases)
+    func stalePeer(role: MemberRole) throws {
+        let cluster = try TestCluster.east()
+        var settings = TestCluster.settings(inSite: "east")
+        settings.profile?.role = role
+        let node = try cluster.add(TestNode(NodeID(4), incarnation: 50, configured: [], settings: settings))
+        node.handle(.turnedAway, at: cluster.now)
+        cluster.run(milliseconds: 4000)
+        #expect(node.stopReason == (role == .reader ? .removed : nil))
+    }
+
+    @Test("A node can change its zone, but not the site that its token names", arguments: [nil, "west"] as [String?])
+    func tokensSite(site: String?) throws {
+        let cluster = try TestCluster.east()
+        try cluster.change(
+            .addToken(JoinToken(hash: TestCluster.tokenHash(7), role: .member, site: site), milliseconds: 60_000))
+        let id = try cluster.admit(JoinRequest(disk: 50, token: 7, site: "west")).node
+        var settings = TestCluster.settings(inSite: "east")
+        settings.profile?.zone = "b"
+        _ = try cluster.add(TestNode(id, incarnation: 50, configured: [], settings: settings))
+        try cluster.run { cluster.leadersTopology.profile(of: id).zone == "b" }
+        #expect(cluster.leadersTopology.profile(of: id).site == site ?? "east")
     }
 
     @Test("A leader whose clock is a day ahead does not expire a token")

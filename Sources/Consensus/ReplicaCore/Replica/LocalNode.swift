@@ -198,6 +198,9 @@ package struct LocalNode: Sendable {
 
     /// Others say that this node was removed.
     mutating func doubtMembership() {
+        // A member that rejoins has its old id, which a lagging peer takes for a retired one. Without a state it knows no voters whose
+        // word would count. A reader loses nothing by joining anew.
+        if genesis == nil, settings.profile?.role == .member { return }
         if core.leader == nil, removedSince == nil { removedSince = now }
     }
 

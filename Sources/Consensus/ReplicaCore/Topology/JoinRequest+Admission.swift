@@ -8,7 +8,9 @@ extension JoinRequest {
         guard let token = local.topology.tokens.first(where: { $0.hash == tokenHash }) else {
             throw .because(.denied, "the token is unknown: another cluster made it, or it is incomplete")
         }
+        guard node == nil || token.role == .member else { throw .because(.denied, "rejoining needs a member token") }
         let known = member(local)
+        if let node { try checkReturn(of: node, isMember: known != nil, local) }
         let isRepeated = known.map { token.nodes.contains($0.node) } ?? false
         // The first answer may have been lost just before the token ended.
         if isRepeated, known?.address == address { return nil }
@@ -17,7 +19,7 @@ extension JoinRequest {
             throw .because(.denied, "the token expired \(Phrase.duration(time - token.expiresAt)) ago")
         }
         guard let known else { return try admission(with: token, local) }
-        if known.address == address { return nil }
+        if known.address == address || cluster == local.cluster { return nil }
         guard isRepeated, !local.core.configuration.hasVoter(known.node) else {
             throw .because(.conflict, "node \(known.node) is already a member at another address; use change-address")
         }
@@ -25,8 +27,22 @@ extension JoinRequest {
             steps: [MembershipStep(.update, known.node)], members: [Member(known.identity, address: address)])
     }
 
+    /// A node from another cluster drops its log and its vote but keeps its identity, so this one must not count on either.
+    private func checkReturn(of node: NodeID, isMember: Bool, _ local: LocalNode) throws(CommandRefusal) {
+        if cluster == local.cluster {
+            guard !isMember else { return }
+            throw .because(.conflict, "node \(node) was removed from this cluster; join as a new node, with an empty directory")
+        }
+        guard isMember else { return }
+        let acknowledged = local.core.progress(of: node)?.match ?? .zero
+        guard !local.core.configuration.hasVoter(node), acknowledged == .zero else {
+            throw .because(
+                .conflict,
+                "this cluster still counts on the log of node \(node); remove it with remove-node, and then rejoin it")
+        }
+    }
+
     private func admission(with token: JoinToken, _ local: LocalNode) throws(CommandRefusal) -> TopologyCommands.Draft {
-        guard node == nil || token.role == .member else { throw .because(.denied, "rejoining needs a member token") }
         if let allowed = token.site, let site, site != allowed {
             throw .because(.denied, "the token is for site \(allowed), but the node is in site \(site)")
         }

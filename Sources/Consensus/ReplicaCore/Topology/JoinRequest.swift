@@ -14,10 +14,12 @@ package struct JoinRequest: Hashable, Sendable {
     package var version: ClusterVersion
     /// Nil: the leader assigns one.
     package var node: NodeID?
+    /// With `node`: the cluster whose state the node has, if any.
+    package var cluster: ClusterID?
 
     package init(
         tokenHash: [UInt8], incarnation: Incarnation, address: [UInt8], site: String? = nil,
-        zone: String = "", version: ClusterVersion = .newest, node: NodeID? = nil
+        zone: String = "", version: ClusterVersion = .newest, node: NodeID? = nil, cluster: ClusterID? = nil
     ) {
         self.tokenHash = tokenHash
         self.incarnation = incarnation
@@ -26,11 +28,13 @@ package struct JoinRequest: Hashable, Sendable {
         self.zone = zone
         self.version = version
         self.node = node
+        self.cluster = cluster
     }
 
     var defect: String? {
         guard tokenHash.count == JoinToken.hashByteCount else { return "the token is malformed" }
         guard address.count <= Member.addressByteCountMax else { return "the node's address is too long" }
+        guard incarnation.rawValue != 0 else { return "a node's incarnation cannot be 0" }
         guard node?.rawValue != 0 else { return "a node's id cannot be 0" }
         let profile = MemberProfile(site: site ?? MemberProfile.defaultSite, zone: zone)
         return profile.isValid ? nil : "the name of a site or zone must have \(MemberProfile.nameRule)"

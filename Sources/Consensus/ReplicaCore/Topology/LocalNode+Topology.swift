@@ -42,14 +42,13 @@ extension LocalNode {
     /// The plan, unless the autopilot is paused.
     var activePlan: Plan? { topology.isPaused(at: clusterTime ?? 0) ? nil : topology.plan }
 
-    /// Sites and zones that members report, and that differ from the recorded ones.
+    /// Sites and zones that members report, and that differ from the recorded ones. A token's site overrides the reported one.
     var unrecordedProfiles: [TopologyChange] {
         core.configuration.members.compactMap { node -> TopologyChange? in
             let recorded = topology.profile(of: node)
-            guard let own = vitals(of: node)?.profile, own.site != recorded.site || own.zone != recorded.zone else {
-                return nil
-            }
-            return .setProfile(node, own)
+            guard var own = vitals(of: node)?.profile else { return nil }
+            own.site = topology.tokens.first { $0.nodes.contains(node) }?.site ?? own.site
+            return own.site == recorded.site && own.zone == recorded.zone ? nil : .setProfile(node, own)
         }
     }
 

@@ -125,6 +125,7 @@ extension BytesReader {
         let code: TopologyChangeCode = try readCode("change")
         switch code {
         case .setPlan: return try .setPlan(readPlan())
+        case .amendPlan: return try .amendPlan(from: readPlan(), to: readPlan())
         case .pause: return try .pause(milliseconds: readUInt64())
         case .resume: return .resume
         case .addToken: return try .addToken(readToken(), milliseconds: readUInt64())
@@ -151,6 +152,7 @@ extension BytesReader {
         request.zone = try readText("zone")
         request.version = ClusterVersion(try readUInt32())
         if try readBool("has node") { request.node = try readNode("node") }
+        if try readBool("has cluster") { request.cluster = ClusterID(try readUInt64()) }
         return request
     }
 

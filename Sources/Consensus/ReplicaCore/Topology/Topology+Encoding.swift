@@ -18,6 +18,7 @@ package enum TopologyChangeCode: UInt8, Sendable, CaseIterable {
     case record = 11
     case admit = 12
     case chooseVoters = 13
+    case amendPlan = 14
 }
 
 extension Topology {
@@ -137,6 +138,9 @@ extension [UInt8] {
         case .setPlan(let plan):
             beginChange(.setPlan)
             appendIfPresent(plan) { $0.appendPlan($1) }
+        case .amendPlan(let old, let new):
+            beginChange(.amendPlan)
+            for plan in [old, new] { appendIfPresent(plan) { $0.appendPlan($1) } }
         case .pause(let milliseconds): beginChange(.pause, milliseconds)
         case .resume: beginChange(.resume)
         case .addToken(let token, let milliseconds):
@@ -177,6 +181,7 @@ extension [UInt8] {
         appendText(request.zone)
         appendLittleEndian(request.version.rawValue)
         appendIfPresent(request.node) { $0.appendLittleEndian($1.rawValue) }
+        appendIfPresent(request.cluster) { $0.appendLittleEndian($1.rawValue) }
     }
 
     mutating func append(_ grant: JoinGrant) {

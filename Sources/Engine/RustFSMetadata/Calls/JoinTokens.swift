@@ -71,7 +71,8 @@ extension ReplicatedMetadataEngine {
         let join = JoinRequest(
             tokenHash: secret.hash, incarnation: Incarnation(incarnation),
             address: try Self.checked(address: request.address), site: request.site, zone: request.zone ?? "",
-            version: ClusterVersion(request.supportedVersion), node: request.id.map { NodeID($0) })
+            version: ClusterVersion(request.supportedVersion), node: request.id.map { NodeID($0) },
+            cluster: request.clusterId.flatMap { UInt64($0) }.map { ClusterID($0) })
         guard case .joined(let grant) = try await Self.carryOut(.join(join), replicated, timeout) else {
             throw MetadataError(.outcomeUnknown, "the leader did not name the node's id")
         }

@@ -29,8 +29,11 @@ extension ClusterConfiguration.Invitation {
 
     /// Asks once, and writes nothing.
     ///
-    /// - Parameter id: nil: the cluster assigns one.
-    package func ask(id: UInt64?, incarnation: Incarnation, _ cluster: ClusterConfiguration) async throws(JoinFailure)
+    /// - Parameters:
+    ///   - id: nil: the cluster assigns one.
+    ///   - current: the cluster whose state the node has.
+    package func ask(id: UInt64?, in current: ClusterID? = nil, incarnation: Incarnation, _ cluster: ClusterConfiguration)
+        async throws(JoinFailure)
         -> JoinRecord
     {
         let token: JoinSecret
@@ -40,7 +43,8 @@ extension ClusterConfiguration.Invitation {
         let digits = String(incarnation.rawValue, radix: 16)
         var request = Request(
             address: cluster.ownAddress, incarnation: String(repeating: "0", count: 16 - digits.count) + digits,
-            supportedVersion: cluster.version.rawValue, site: cluster.site, zone: cluster.zone, id: id)
+            supportedVersion: cluster.version.rawValue, site: cluster.site, zone: cluster.zone, id: id,
+            clusterId: current.map { "\($0)" })
         let answer: Answer
         switch route {
         case .server(let url, _, let authorityFile): answer = try await Self.post(request, to: url, token, authorityFile)

@@ -11,6 +11,7 @@ extension ClusterConfiguration {
             var site: String?
             var zone: String?
             var id: UInt64?
+            var clusterId: String?
         }
 
         /// What the member sends back.

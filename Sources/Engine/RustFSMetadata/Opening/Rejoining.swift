@@ -33,12 +33,20 @@ package struct Rejoining: Sendable {
         let (lock, cluster, former) = try await threads.runIfActive { try open(configuration) }
         defer { withExtendedLifetime(lock) {} }
         let own = former.contents.identity
-        let record = try await invitation.ask(id: own.node.rawValue, incarnation: own.incarnation, cluster)
+        let movedAt: UInt64? = if case .following(let departure) = former.contents.standing { departure.start } else { nil }
+        // Until its first start after the move it has no state, and can be admitted again if it was removed meanwhile.
+        let current = movedAt == former.contents.startCount ? nil : former.cluster
+        let record = try await invitation.ask(id: own.node.rawValue, in: current, incarnation: own.incarnation, cluster)
         let joined = Rejoining(node: own.node.rawValue, cluster: record.cluster.rawValue)
         guard record.cluster != former.cluster else {
-            if case .following = former.contents.standing { return joined }
-            throw RaftNodeError.promotion(
-                "node \(own.node) already belongs to the cluster at that address, so there is nothing to rejoin")
+            guard movedAt != nil || former.contents.isRemoved else {
+                throw RaftNodeError.promotion(
+                    "node \(own.node) already belongs to the cluster at that address, so there is nothing to rejoin")
+            }
+            // The leader knows it as a member, whatever lagging peers have told it.
+            let file = NodeIdentityFile(dataDirectory: configuration.directory, fileSystem: POSIXFileSystem())
+            try await threads.runIfActive { _ = try file.record(former.contents.standing, in: former.cluster) }
+            return joined
         }
         let members = record.members.map { RaftNodeConfiguration.Node(id: NodeID($0.id), address: $0.address) }
         guard let successions = await former.successions(of: record.cluster, members: members) else {

@@ -20,21 +20,20 @@ enum JoinCredentials {
             throw AdminError(.forbidden, "InvalidJoinToken", "This is not a join token, or it is incomplete.")
         }
         let given = secret.hash
-        var tokens = await cluster.topology().tokens
-        if !tokens.contains(where: { $0.hash == given }) {
-            // It may be so new that this node has not applied it yet.
-            try await cluster.catchUp()
-            tokens = await cluster.topology().tokens
+        func caller() async -> AdminCaller? {
+            await cluster.topology().tokens.first { $0.hash == given }.map { .joinToken(id: $0.id, hash: given) }
         }
-        guard let token = tokens.first(where: { $0.hash == given }) else {
-            let isOwn = await cluster.clusterStatus().clusterId == "\(secret.cluster)"
-            throw AdminError(
-                .forbidden, "InvalidJoinToken",
-                isOwn
-                    ? "This cluster does not know the join token. Create one with `rustfs-admin autopilot token`."
-                    : "The join token was made by another cluster (\(secret.cluster)).")
-        }
-        return .joinToken(id: token.id, hash: given)
+        if let known = await caller() { return known }
+        let status = await cluster.clusterStatus()
+        let isOwn = status.clusterId == "\(secret.cluster)"
+        // This node may not have applied the token yet. Those from before a promotion come with its first state.
+        if isOwn || status.appliedIndex == 0 { try await cluster.catchUp() }
+        if let known = await caller() { return known }
+        throw AdminError(
+            .forbidden, "InvalidJoinToken",
+            isOwn
+                ? "This cluster does not know the join token. Create one with `rustfs-admin autopilot token`."
+                : "The join token was made by another cluster (\(secret.cluster)).")
     }
 }
 

@@ -69,7 +69,8 @@ extension AdminRoute {
 
 extension AdminCall {
     fileprivate func joinRequest(tokenHash: [UInt8]) throws(AdminError) -> JoinRequest {
-        let fields = try RequestFields(body, known: ["address", "incarnation", "supported_version", "site", "zone", "id"])
+        let fields = try RequestFields(
+            body, known: ["address", "incarnation", "supported_version", "site", "zone", "id", "cluster_id"])
         let digits = try fields.text("incarnation")
         guard digits.utf8.count == 16, digits.allSatisfy(\.isHexDigit), let number = UInt64(digits, radix: 16), number > 0
         else {
@@ -78,11 +79,16 @@ extension AdminCall {
         guard let version = try fields.number("supported_version", in: 1...UInt64(UInt32.max)) else {
             throw .malformed("The field 'supported_version' is missing.")
         }
+        var current: ClusterID?
+        if let text = try fields.textIfAny("cluster_id") {
+            guard let id = UInt64(text) else { throw .malformed("The field 'cluster_id' must be a string of decimal digits.") }
+            current = ClusterID(id)
+        }
         return JoinRequest(
             tokenHash: tokenHash, incarnation: Incarnation(number), address: Array(try fields.address().utf8),
             site: try fields.placeName("site"), zone: try fields.placeName("zone") ?? "",
             version: ClusterVersion(UInt32(version)),
-            node: try fields.number("id", in: 1...UInt64(Int64.max)).map { NodeID($0) })
+            node: try fields.number("id", in: 1...UInt64(Int64.max)).map { NodeID($0) }, cluster: current)
     }
 }
 
