@@ -3,8 +3,9 @@ import Testing
 
 @Suite("Runs with a plan")
 struct SiteTests {
+    static let deaths: [SiteEvent] = [.diedInPause, .diedWithoutSpare, .diedInOutage, .diedInSuccession]
     static let expected: [(String, [SiteEvent])] = [
-        ("autopilot", [.joined, .readerJoined, .left, .denied, .replaced, .reaped, .steppedAside, .throttled]),
+        ("autopilot", [.joined, .readerJoined, .left, .denied, .replaced, .reaped, .steppedAside, .throttled] + deaths),
         ("sites", [.switched, .replaced, .steppedAside]),
         ("promotion", [.promoted, .interrupted, .thawed, .recalled, .lostWrites, .lostBodies, .rejoined]),
     ]

@@ -116,7 +116,9 @@ extension Simulation {
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses a message of node \(sender): \(error)")
         case .malformedForward(let sender):
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
-        case .decision(let decision): noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
+        case .decision(let decision):
+            noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
+            try checkPause(decision, by: node)
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
             .catchUpAbandoned,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:

@@ -31,7 +31,7 @@ extension Simulation {
                 }
                 let wallClock = node.clock.wallMilliseconds(at: now)
                 process.replica.handle(.wallClock(milliseconds: wallClock), at: node.clockReading(at: now))
-                checker?.view(node.id).tick(at: node.clockReading(at: now))
+                checker?.view(node.id).tick(process.replica.local.core, at: node.clockReading(at: now))
                 try checkTime(of: node, process.replica.local)
             }
             process.replica.handle(event, at: node.clockReading(at: now))

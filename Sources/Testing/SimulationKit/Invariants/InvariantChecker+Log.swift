@@ -20,7 +20,7 @@ extension InvariantChecker {
         let view = view(core.id)
         while let first = view.unappliedChanges.first, first <= core.applied { view.unappliedChanges.removeFirst() }
         if let mark = append.snapshot { try restart(view, at: mark) }
-        try take(append.entries, view, core.role, core.term)
+        try take(append.entries, view, core)
         view.pending.append(.append(append))
     }
 
@@ -55,10 +55,9 @@ extension InvariantChecker {
         return LogImage(base: mark.index, baseDigest: digest)
     }
 
-    private mutating func take(
-        _ entries: [Entry], _ view: NodeView, _ role: Role, _ term: Term
-    ) throws(InvariantViolation) {
+    private mutating func take(_ entries: [Entry], _ view: NodeView, _ core: RaftCore) throws(InvariantViolation) {
         guard let first = entries.first else { return }
+        let (role, term) = (core.role, core.term)
         if role == .leader { tally.count(.leaderAppendOnly) }
         if first.index <= view.memory.last {
             try ensure(
@@ -83,23 +82,25 @@ extension InvariantChecker {
                         "node \(view.id) proposes a change of members at \(entry.index) before it has applied that at \(earlier)"
                     )
                 }
-                if role == .leader, entry.term == term { try checkPromotions(entry, view) }
+                if role == .leader, entry.term == term { try checkPromotions(entry, view, core) }
                 view.unappliedChanges.append(entry.index)
             }
         }
     }
 
     /// A learner becomes a voter when it has caught up: else the next decision might have to wait for it.
-    private func checkPromotions(_ entry: Entry, _ view: NodeView) throws(InvariantViolation) {
+    private func checkPromotions(_ entry: Entry, _ view: NodeView, _ core: RaftCore) throws(InvariantViolation) {
         guard let change = try? ConfigurationChange(decoding: Array(entry.payload.slice)) else { return }
         let configuration = committed.configuration(at: committed.last)
         for step in change.steps where step.kind == .addVoter && !configuration.hasVoter(step.node) {
             guard Int(step.node.rawValue) <= views.count else { continue }
             // A disk that was wiped a moment ago held what the leader knows of it.
             let learner = self.view(step.node)
-            // Since there are sites, it may lack any number of recent entries.
-            let owed = reference.version >= .sites ? view.agedCommit : committed.last
-            let gap = owed - (learner.former ?? learner.durable).last
+            let last = (learner.former ?? learner.durable).last
+            // A distant one may lack any number of entries, if all of them are recent.
+            let isDistant = core.roundTripTicks[step.node] != nil || view.roundTripTicksMax[step.node] != nil
+            if isDistant, reference.version >= .sites, let owed = view.recentCommits.first?.index, last >= owed { continue }
+            let gap = committed.last - last
             try ensure(
                 .configurationsOverlap, gap <= promotionGapCountMax,
                 "node \(view.id) makes node \(step.node) a voter that lacks \(gap) committed entries")

@@ -15,9 +15,11 @@ extension InvariantChecker {
             try checkAcknowledgement(response, term: term, from: node)
         case .append(let request):
             try checkSize(request, from: node, settings)
-        case .heartbeat, .heartbeatResponse, .vote, .snapshot, .timeoutNow, .readIndex, .readIndexResponse, .removed,
-            .committed:
-            break
+        case .committed(let index, let entryTerm):
+            try ensure(
+                .committedNeverChanges, index == committed.image.base || committed.image.entry(at: index)?.term == entryTerm,
+                "node \(node) reports entry \(index) of term \(entryTerm) as committed, which it is not")
+        case .heartbeat, .heartbeatResponse, .vote, .snapshot, .timeoutNow, .readIndex, .readIndexResponse, .removed: break
         }
     }
 
@@ -95,8 +97,8 @@ extension InvariantChecker {
         )
         for node in core.configuration.members where node != core.id {
             guard let progress = core.progress(of: node) else { continue }
-            if core.roundTripTicks[node] != nil { view.distantPeers.insert(node) }
-            let countMax = settings.inflightCountMax + (view.distantPeers.contains(node) ? Inflights.travellingCountMax : 0)
+            let travellingCount = min(2 * (view.roundTripTicksMax[node] ?? 0), Inflights.travellingCountMax)
+            let countMax = settings.inflightCountMax + travellingCount
             try ensure(
                 .limitsHold, progress.inflights.count <= countMax,
                 "node \(core.id) has \(progress.inflights.count) messages on their way to node \(node), at most "

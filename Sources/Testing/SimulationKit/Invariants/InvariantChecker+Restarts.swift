@@ -61,7 +61,7 @@ extension InvariantChecker {
         (view.term, view.vote, view.commit, view.role) = (core.term, core.vote, core.commit, core.role)
         (view.applied, view.handedToApply, view.stateBase) = (core.applied, core.applied, core.applied)
         view.snapshot = .zero
-        (view.agedCommit, view.agingCommit.index) = (.zero, .zero)
+        view.recentCommits = []
         view.configuration = core.configuration
         view.unappliedChanges =
             view.memory.entries.filter { $0.type == .configurationChange && $0.index > core.applied }.map(\.index)

@@ -21,11 +21,10 @@ final class NodeView {
 
     /// In any of its processes.
     private(set) var highestCommit = LogIndex.zero
-    /// What its process knew as committed more than half a second ago, by its own clock.
-    var agedCommit = LogIndex.zero
-    var agingCommit = (index: LogIndex.zero, since: ClockReading.zero)
-    /// Those that it has ever measured to be far away, and so given a larger window.
-    var distantPeers: Set<NodeID> = []
+    /// Its commit index over the last half second, by its own clock. The first is the one from before, or from its start.
+    var recentCommits: [(index: LogIndex, since: ClockReading)] = []
+    /// The longest round trip to each peer that it has worked with since it became the leader.
+    private(set) var roundTripTicksMax: [NodeID: Int] = [:]
 
     /// The log as the core handed it to the writer.
     var memory: LogImage
@@ -52,10 +51,14 @@ final class NodeView {
         durable = memory
     }
 
-    func tick(at now: ClockReading) {
-        guard now.milliseconds(since: agingCommit.since) > 600 else { return }
-        agedCommit = agingCommit.index
-        agingCommit = (commit, now)
+    func tick(_ core: RaftCore, at now: ClockReading) {
+        if recentCommits.last?.index != commit { recentCommits.append((commit, now)) }
+        while recentCommits.count > 1, now.milliseconds(since: recentCommits[1].since) > 500 { recentCommits.removeFirst() }
+        if core.role == .leader {
+            roundTripTicksMax.merge(core.roundTripTicks, uniquingKeysWith: max)
+        } else {
+            roundTripTicksMax = [:]
+        }
     }
 
     enum PendingWrite {

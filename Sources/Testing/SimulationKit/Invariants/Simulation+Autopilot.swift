@@ -2,33 +2,20 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-/// Which answers the network has delivered to a leader in its term, by that leader's clock. It knows nothing of the replica's own
-/// bookkeeping, which takes more kinds of messages as signs of life, and so can only find shorter silences.
-struct Hearing {
-    let since: ClockReading
-    private var peers: [NodeID: (last: ClockReading, longestMilliseconds: UInt64)] = [:]
-
-    init(since: ClockReading) { self.since = since }
-
-    mutating func answered(_ peer: NodeID, at now: ClockReading) { peers[peer] = (now, longestSilence(of: peer, at: now)) }
-
-    func silence(of peer: NodeID, at now: ClockReading) -> UInt64 { now.milliseconds(since: peers[peer]?.last ?? since) }
-
-    /// A node may come back between the decision and the proposal, so an earlier silence counts too.
-    func longestSilence(of peer: NodeID, at now: ClockReading) -> UInt64 {
-        max(peers[peer]?.longestMilliseconds ?? 0, silence(of: peer, at: now))
-    }
-}
-
 /// Invariants 54, 57, 60, 61 and 63. Sites and roles are those of the machines, not those that the topology records.
 extension Simulation {
     /// Longer than the replica takes to call a node unreachable, even if it is paused meanwhile.
     private static let deadMilliseconds: UInt64 = 2_000
+    /// More than two right clocks can differ by.
+    private static let clockSlackMicroseconds: UInt64 = 50_000
+
+    /// Pauses and the time between replacements go by wall clocks. Only that of node 1 is ever stepped.
+    private var hasRightClocks: Bool { sites.areClocksCorrected || !nodes[0].clock.wasStepped }
 
     func hear(_ event: ReplicaEvent, _ node: SimulatedNode, _ process: NodeProcess) {
-        guard case .received(let envelope) = event, case .raft(let term, .heartbeatResponse) = envelope.message,
-            term == checker?.view(node.id).term
-        else { return }
+        guard case .received(let envelope) = event else { return }
+        process.hearing?.heard(envelope.from.node, at: node.clockReading(at: now))
+        guard case .raft(let term, .heartbeatResponse) = envelope.message, term == checker?.view(node.id).term else { return }
         process.hearing?.answered(envelope.from.node, at: node.clockReading(at: now))
     }
 
@@ -68,9 +55,37 @@ extension Simulation {
             for id in before.voters where !after.voters.contains(id) {
                 guard settings.layout != .standby || remaining.contains(profile(id).site) else { continue }
                 try requireSilence(of: id, plan.replaceAfter, "replaces")
+                let absent = before.voters.filter { $0 != id && $0 != leader.id && hearing.isAbsent($0, at: clock) }
+                try ensure(
+                    .shortOutagesChangeNothing, absent.isEmpty || !hearing.isAbsent(id, at: clock),
+                    "node \(leader.id) replaces node \(id) while the voters \(absent) are silent too")
+                for spare in after.voters where !before.voters.contains(spare) {
+                    let presence = hearing.presence(of: spare, at: clock)
+                    try ensure(
+                        .shortOutagesChangeNothing, presence >= plan.stableAfter,
+                        "node \(leader.id) gives a vote to node \(spare), which it has heard for only \(presence) ms")
+                }
+                try checkSpacing(of: entry, plan)
                 note(.replaced)
             }
         }
+    }
+
+    private func checkSpacing(of replacement: Entry, _ plan: Plan) throws(InvariantViolation) {
+        let previous = sites.replacements.last { checker?.committed.image.entry(at: $0.index)?.term == $0.term }
+        sites.replacements.append((replacement.index, replacement.term, now))
+        guard let previous, hasRightClocks else { return }
+        try tally.ensure(
+            .shortOutagesChangeNothing, now - previous.at + Self.clockSlackMicroseconds >= plan.replaceEvery * 1000,
+            "entry \(replacement.index) replaces a voter only \((now - previous.at) / 1000) ms after entry \(previous.index)")
+    }
+
+    /// A leader proposes a step. A switch is the operator's own.
+    func checkPause(_ decision: Decision, by leader: SimulatedNode) throws(InvariantViolation) {
+        guard decision.kind != .switchSite, hasRightClocks else { return }
+        try ensure(
+            .shortOutagesChangeNothing, now + Self.clockSlackMicroseconds >= sites.pausedUntil,
+            "node \(leader.id) decides to \(decision.action) during a pause")
     }
 
     /// A change of members is committed. Each new id gets its machine, which counts as lost until it is told of the id.

@@ -131,7 +131,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .slowLeadersMoveOnce: "equally slow nodes cause no transfer, and one slow leader exactly one"
         case .sharesAreKept: "a tenant within its share is never delayed or refused by the gate"
         case .votersNeverFall: "no step lowers the number of voters, or gives a vote to a dead node"
-        case .shortOutagesChangeNothing: "no node is replaced or reaped before the plan's wait, and no silent site is reaped"
+        case .shortOutagesChangeNothing: "the autopilot waits for as long as its plan, a pause or a wider outage demands"
         case .planIsReached: "with one dead voter and a healthy spare, the plan is reached"
         case .tokensLimitJoining: "a disk joins once, and only as a valid token allows; a reader never votes"
         }

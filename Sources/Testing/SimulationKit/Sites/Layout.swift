@@ -34,7 +34,7 @@ package enum Layout: String, Sendable, CaseIterable {
         // North has one voter, so a slow leader there has to leave its preferred site.
         var plan = Plan(voters: Self.counts(founders), leaderSites: self == .threeSites ? ["north", "east"] : [])
         (plan.replaceAfter, plan.reapAfter, plan.reapReadersAfter) = (1_200, 2_000, 1_000)
-        (plan.stableAfter, plan.replaceEvery, plan.slowAfter) = (300, 1_000, 500)
+        (plan.stableAfter, plan.replaceEvery, plan.slowAfter) = (300, 3_500, 500)
         return plan
     }
 

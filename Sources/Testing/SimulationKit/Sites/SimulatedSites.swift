@@ -30,6 +30,12 @@ struct SimulatedSites {
     var isStaffed = true
     /// When the layout was complete; nil: not yet.
     var deployedAt: UInt64?
+    /// Each entry that replaces a voter, committed or not, and when it was appended.
+    var replacements: [(index: LogIndex, term: Term, at: UInt64)] = []
+    /// The earliest end of the last pause that was confirmed.
+    var pausedUntil: UInt64 = 0
+    /// A clock that was stepped is right again, and all nodes have measured it since.
+    var areClocksCorrected = false
     /// The clusters that were promoted from this one.
     var successors: [Simulation] = []
 

@@ -1,7 +1,7 @@
 import Raft
 import ReplicaCore
 
-/// What replaces the calm in runs with a plan. Each drill has one fault, so exactly one reaction of the autopilot is right.
+/// What replaces the calm in runs with a plan. In each drill, exactly one reaction of the autopilot is right.
 extension Simulation {
     static let patienceMicroseconds: UInt64 = 60_000_000
 
@@ -20,6 +20,7 @@ extension Simulation {
         try wait(.convergesWhenHealed, for: "the buckets") { workload.isSetUp }
         if settings.hasPromotion { return try PromotionDrill(self, layout).run() }
         try slowDownDisks(layout.plan)
+        (sites.areClocksCorrected, sites.replacements) = (true, [])
         try loseVoter(layout)
         if layout.sites.count > 1 { try loseSite(layout) }
         if layout == .standby { try switchSites() }
@@ -105,15 +106,48 @@ extension Simulation {
     private func loseVoter(_ layout: Layout) throws(InvariantViolation) {
         let before = voters
         let voter = sites.random.pick(before)
-        try stop(voter, losing: .power, reason: "a short outage")
-        schedule(.restart(voter.number), after: layout.plan.replaceAfter * 800)
+        try interrupt(voter, forMilliseconds: layout.plan.replaceAfter * 4 / 5)
         try run(for: layout.plan.replaceAfter * 1_200)
         try tally.ensure(
             .shortOutagesChangeNothing, voters.map(\.id) == before.map(\.id),
             "a short outage of node \(voter.number) has changed the voters")
+        try hinderReplacement(of: voter, layout)
         try retire(voter, as: .lost, reason: "its machine dies")
         try awaitPlan(layout)
         tally.count(.planIsReached)
+    }
+
+    private func interrupt(_ node: SimulatedNode, forMilliseconds milliseconds: UInt64) throws(InvariantViolation) {
+        try stop(node, losing: .power, reason: "an outage")
+        schedule(.restart(node.number), after: milliseconds * 1000)
+    }
+
+    /// Gives the autopilot one reason to wait for longer than `replaceAfter`. Invariant 61 checks that it does.
+    private func hinderReplacement(of voter: SimulatedNode, _ layout: Layout) throws(InvariantViolation) {
+        let milliseconds = 2 * layout.plan.replaceAfter
+        let other = sites.random.pick(voters.filter { $0 !== voter })
+        var reasons: [SiteEvent] = [.diedInPause, .diedInSuccession]
+        reasons.append(voters.count < 5 ? .diedWithoutSpare : .diedInOutage)
+        let reason = sites.random.pick(reasons)
+        note(reason)
+        switch reason {
+        case .diedInPause:
+            let end = now + milliseconds * 1000
+            try insist(on: .changeTopology(.pause(milliseconds: milliseconds)), .planIsReached)
+            sites.pausedUntil = end
+        case .diedInSuccession:
+            try retire(other, as: .lost, reason: "its machine dies")
+            try awaitPlan(layout)
+        case .diedInOutage: try interrupt(other, forMilliseconds: milliseconds)
+        default:
+            for spare in fullMembers where spare.profile.site == voter.profile.site && !voters.contains(where: { $0 === spare })
+            {
+                try interrupt(spare, forMilliseconds: layout.plan.reapAfter * 9 / 10)
+            }
+            // No new machine joins until the voter is retired.
+            try stop(voter, losing: .power, reason: "an outage")
+            try run(for: milliseconds * 1000)
+        }
     }
 
     /// For longer than any wait of the plan.

@@ -70,7 +70,11 @@ extension Simulation {
             let hasExpired = now > deployedAt + 1_000_000
             let tokens: [SimulatedSites.Token] = [.foreign, .revoked, hasExpired ? .expired : .foreign]
             join(drawJoiner(in: site, as: .member), with: sites.random.pick(tokens))
-        case 8: if let leader = leader() { ask(.changeTopology(.pause(milliseconds: 300)), leader) }
+        case 8:
+            guard let leader = leader() else { return }
+            ask(.changeTopology(.pause(milliseconds: 300)), leader) { [end = now + 300_000] outcome in
+                if outcome == .done { self.sites.pausedUntil = end }
+            }
         case 9..<13 where layout == .standby && !hasWaitingCommands:
             guard let leader = leader(), leader.profile.site != site else { return }
             ask(.switchSite(site), leader) { [since = checker?.committed.last ?? .zero] outcome in
