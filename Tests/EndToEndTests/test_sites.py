@@ -1,12 +1,14 @@
 """Switching, promoting and rejoining sites. The runbooks' commands are read from their pages."""
 
+import concurrent.futures
 import contextlib
 import os
 import re
 import subprocess
 
+import pytest
 from support.admin import ADMIN_BINARY, Run, ask, rustfs_admin
-from support.bodies import bodies, content
+from support.bodies import bodies, content, flip_block
 from support.cluster import BINARY, ENVIRONMENT, ROOT, wait_until
 from support.outside import place, stores_section
 
@@ -23,8 +25,8 @@ def runbook(cluster, heading, places, page="sites.md"):
     for example, real in places.items():
         script = script.replace(example, str(real))
     for line in script.replace("\\\n", "").splitlines():
-        (url,) = re.findall(r"https?://\S+", line)
-        assert url in {node.admin_url for node in cluster.nodes}, line
+        urls = set(re.findall(r"https?://\S+", line))
+        assert urls <= {node.admin_url for node in cluster.nodes} and (urls or " reinstate " in line), line
         assert all(path.startswith(str(cluster.directory)) for path in re.findall(r" (/\S+)", line)), line
     script = re.sub(r"(?m)^rustfs-admin", str(ADMIN_BINARY), re.sub(r"(?m)^rustfs-metadata", str(BINARY), script))
     return Run(subprocess.run(
@@ -61,6 +63,11 @@ def rejoin(cluster, node, via):
     return runbook(cluster, "Rejoin each node", {
         "/etc/rustfs-metadata/server.yaml": node.configuration_path, "/var/lib/rustfs-metadata": node.data,
         "https://west.example.com:9100": via.admin_url})
+
+
+def reinstate(node, abandon=None):
+    heading = "If the new cluster is lost" if abandon else "If the old site returns first"
+    return runbook(node.cluster, heading, {"/var/lib/rustfs-metadata": node.data, "NEW_CLUSTER_ID": abandon})
 
 
 def request(node, method, path, **options):
@@ -187,6 +194,7 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
     third.stop()
     cluster.wait_until_ready(nodes=[first, second])
     refused(rejoin(cluster, third, first), "nothing to rejoin")
+    refused(reinstate(third), "neither frozen nor superseded")
     second.kill()
     for survivors, text in (
         ("1,2", "Node 2 does not answer"), ("1,9", "Node 9 is not a member"), (f"1,{reader.number}", "is a reader"),
@@ -237,7 +245,7 @@ def test_two_sites_that_were_promoted_in_isolation_report_each_other(own_sites):
     assert request(east[0], "GET", "/docs/of-west").status == 200
 
 
-def test_a_notice_in_an_outside_store_stops_an_old_site_that_reaches_no_survivor(own_sites, outside):
+def test_a_notice_in_an_outside_store_stops_the_old_site_until_it_is_reinstated(own_sites, outside):
     cluster = own_sites({"east": 1}, standby={"west": 1}, extra=stores_section(outside)).start()
     old, new = cluster.nodes
     fill(cluster)
@@ -249,13 +257,26 @@ def test_a_notice_in_an_outside_store_stops_an_old_site_that_reaches_no_survivor
     promote_when_possible(new, "2")
     assert request(new, "GET", "/docs/far").body == data
     wait_until(lambda: outside.keys("superseded"), 60, outside.keys)
+    successor = new.status()["cluster_id"]
     new.kill()
     wait_for_standing(old.start(), SUPERSEDED)
+
+    refused(reinstate(old, successor), "in use")
+    old.kill()
+    for wrong in (None, 7):
+        refused(reinstate(old, wrong), f"--abandon {successor}")
+    succeeds(reinstate(old, successor))
+    cluster.wait_until_ready(nodes=[old.start()])
+    wait_until(lambda: any(key.endswith("/withdrawn") for key in outside.keys("superseded")), 60, outside.keys)
+    cluster.wait_until_ready(nodes=[new.start()])
+    wait_until(lambda: ask(new, "GET", "/sites")[1].get("rival_clusters"), 60, new.log)
+    put(old, "/docs/after")
+    assert request(old, "GET", "/docs/far").body == data
 
 
 def interrupted_promotion(own_sites):
     """One of the nodes 2 to 4 has decided to found a cluster. No node can restart itself, because its configuration is invalid."""
-    cluster = own_sites({"east": 1}, standby={"west": 3}).start()
+    cluster = own_sites({"east": 1}, standby={"west": 3}, replication={"request_timeout_ms": 3000}).start()
     fill(cluster)
     cluster.node(1).kill()
     eventually(lambda: promote(cluster.node(3), "2,3,4"))
@@ -274,6 +295,14 @@ def crash_and_start(node):
     node.cluster.write_configuration(node)
     node.start()
     wait_until(node.status, 60, node.log)
+
+
+def expect_no_service(founder):
+    wait_until(lambda: (founder.status() or {}).get("leader_id") == founder.number, 60, founder.status)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert list(pool.map(lambda method: request(founder, method, "/docs/kept").status, ("GET", "PUT"))) == [503, 503]
+    assert "second survivor" in founder.admin("/health/ready")[1]
+    refused(rustfs_admin("autopilot", "token", "--role", "member", node=founder), "second survivor")
 
 
 def test_a_promotion_continues_after_crashes_and_without_a_dead_survivor(own_sites):
@@ -303,3 +332,87 @@ def test_survivors_take_their_metadata_back_if_the_founder_dies_before_they_have
     promote_when_possible(others[0], ",".join(str(node.number) for node in others))
     wait_for_voters(cluster, others)
     assert request(others[1], "GET", "/docs/kept").body == b"kept"
+
+    # The founder that was left out boots again.
+    expect_no_service(founder.start())
+    refused(promote(founder, str(founder.number), "--accept-loss"), "have gone on without")
+    founder.kill()
+    cluster.token(site="west", node=others[0]).rename(cluster.directory / "east.token")
+    assert "Lost changes: 0," in succeeds(rejoin(cluster, founder, others[0]))
+    cluster.wait_until_ready(nodes=[founder.start()])
+
+
+def test_a_founder_whose_followers_have_died_is_promoted_alone(own_sites):
+    cluster, founder, others = interrupted_promotion(own_sites)
+    for node in others:
+        node.kill()
+    crash_and_start(founder)
+    assert not founder.is_ready()
+    succeeds(promote(founder, str(founder.number), "--accept-loss"))
+    wait_for_voters(cluster, [founder])
+    put(founder, "/docs/after")
+    assert request(founder, "GET", "/docs/kept").body == b"kept"
+
+
+def test_a_promotion_that_is_given_up_leaves_the_old_cluster_alone(own_sites):
+    cluster, founder, (thawed, forgotten) = interrupted_promotion(own_sites)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        command = pool.submit(promote, forgotten, "2,3,4", "--accept-loss", "--timeout", "60")
+        old = cluster.node(1).start()
+        cluster.wait_until_ready(nodes=[old])
+        asked = forgotten.log().count("/sites/promote")
+        wait_until(lambda: forgotten.log().count("/sites/promote") > asked + 1, 60, forgotten.log)
+        for node in (founder, thawed):
+            node.kill()
+        refused(reinstate(founder), "already left")
+        succeeds(reinstate(thawed))
+        crash_and_start(thawed)
+        cluster.wait_until_ready(nodes=[thawed])
+        crash_and_start(founder)
+        refused(command.result(), "has a leader again")
+    expect_no_service(founder)
+    assert [standing(node) for node in (old, thawed, forgotten)] == [ORDINARY, ORDINARY, FROZEN]
+    put(thawed, "/docs/after")
+
+
+@pytest.mark.parametrize("is_found", [True, False])
+def test_a_restore_in_the_log_is_given_up_only_if_no_survivor_has_its_file(own_sites, is_found):
+    cluster = own_sites({"east": 1}, standby={"west": 2}).start()
+    old, founder, other = cluster.nodes
+    fill(cluster)
+    snapshot = cluster.directory / "state.snap"
+    cluster.run("metadata", "snapshot", "create", "--path", snapshot)
+    put(old, "/docs/before")
+    for node in (founder, other):
+        node.stop()
+    cluster.run("metadata", "snapshot", "restore", "--path", snapshot, "--yes")
+    put(old, "/docs/after")
+    (path,) = bodies(old).values()
+    hidden = path.rename(cluster.directory / "hidden")
+    last = old.status()["commit_index"]
+    for node in (founder, other):
+        node.start()
+        wait_until(lambda node=node: (node.status() or {}).get("commit_index", 0) >= last, 60, node.log)
+    old.kill()
+    assert "no survivor has its file" in eventually(lambda: promote(founder, "2,3"))
+
+    # The founder freezes, and the other cannot record that it does.
+    (other.data / "IDENTITY.new").mkdir()
+    other.configuration_path.write_text("[")
+    refused(promote(founder, "2,3", "--accept-loss"), "A step failed on node 3")
+    (other.data / "IDENTITY.new").rmdir()
+    for node in (founder, other):
+        crash_and_start(node)
+    assert standing(founder) == FROZEN
+    assert "no survivor has its file" in eventually(lambda: promote(founder, "2,3"))
+
+    if is_found:
+        copy = other.data / path.relative_to(old.data)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        flip_block(hidden, 0)
+        hidden.rename(copy)
+        refused(promote(founder, "2,3", "--accept-loss"), "which a survivor has")
+        flip_block(copy, 0)
+    assert ("no survivor has its file" in succeeds(promote(founder, "2,3", "--accept-loss"))) != is_found
+    wait_for_voters(cluster, [founder, other])
+    assert [request(other, "GET", f"/docs/{key}").status == 200 for key in ("before", "after")] == [not is_found, is_found]

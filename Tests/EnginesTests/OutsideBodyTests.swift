@@ -62,6 +62,8 @@ struct OutsideBodyTests {
             #expect(store.objects["superseded/ab/cd/12"] == ByteBuffer())
             #expect(await engine.outside.notice(about: "ab") == notice)
             for other in ["a", "cd"] { #expect(await engine.outside.notice(about: other) == nil) }
+            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: nil)))
+            #expect(await engine.outside.notice(about: "ab") == nil)
         }
     }
 

@@ -48,6 +48,9 @@ struct FormatDocumentTests {
                 ("topology", Int(Command.topologyCode)),
             ]),
         Table(
+            document: "promotion.md", header: ["step", "code"],
+            rows: PromotionCall.Step.allCases.map { ("\($0)", Int($0.rawValue)) }),
+        Table(
             document: "topology.md", header: ["change", "code"],
             rows: TopologyChangeCode.allCases.map { ("\($0)", Int($0.rawValue)) }),
         Table(

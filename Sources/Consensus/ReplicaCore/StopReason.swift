@@ -24,7 +24,9 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .applyFailed(let detail): "it cannot apply the log: \(detail)"
         case .installFailed(let detail): "it cannot install a snapshot: \(detail)"
         case .diverged(let detail): "it has diverged from the cluster: \(detail)"
-        case .frozen: "it is frozen for a promotion: repeat `rustfs-admin site promote` to finish it"
+        case .frozen:
+            "it is frozen for a promotion: repeat `rustfs-admin site promote` to finish it, "
+                + "or stop this node and run `rustfs-metadata reinstate` (docs/operations/sites.md)"
         case .reopening: "it is restarting to continue a promotion"
         case .superseded(let id):
             "its cluster was superseded by cluster \(id): "

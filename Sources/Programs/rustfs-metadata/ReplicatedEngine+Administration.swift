@@ -46,7 +46,7 @@ extension ReplicatedEngine: PromotionAdministration {
         } catch {
             let message = error.description.asSentence
             throw error.isInvalid
-                ? AdminError.malformed(message) : AdminError(.conflict, error.isPassing ? "Busy" : "Refused", message)
+                ? AdminError.malformed(message) : AdminError(.conflict, error.code, message)
         }
     }
 

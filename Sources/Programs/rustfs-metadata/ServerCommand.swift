@@ -8,7 +8,7 @@ struct ServerCommand: AsyncParsableCommand {
         commandName: "rustfs-metadata",
         abstract: "A Raft-replicated metadata service with an S3 object store and a gRPC API.",
         version: Version.ofBuild,
-        subcommands: [Serve.self, SnapshotCommands.self, Restore.self, Rejoin.self],
+        subcommands: [Serve.self, SnapshotCommands.self, Restore.self, Rejoin.self, Reinstate.self],
         defaultSubcommand: Serve.self
     )
 }

@@ -37,6 +37,15 @@ private func promoted(_ number: UInt64, by made: Succession) -> MemberReport {
     }
 }
 
+private func tentative(_ number: UInt64, by made: Succession) -> MemberReport {
+    var report = promoted(number, by: made)
+    (report.isTentative, report.leader) = (true, made.founder)
+    report.configuration = Configuration(voters: [made.founder], learners: made.survivors.dropFirst().map(\.node))
+    return report
+}
+
+private let oldLeader = report(1) { $0.leader = NodeID(1) }
+
 private func judge(_ survivors: [NodeID], _ reports: MemberReport...) throws -> Promotion {
     try Promotion(survivors: survivors, own: reports[0], others: Array(reports.dropFirst()))
 }
@@ -61,6 +70,7 @@ struct PromotionTests {
             (ids(4, 7), [report(4), report(7)], .reader(NodeID(7))),
             (ids(4, 5), [report(4)], .unreachable(NodeID(5))),
             (ids(4), [report(4), report(7) { $0.leader = NodeID(1) }], .leaderAnswers(NodeID(1), to: NodeID(7))),
+            (ids(4), [frozen(4, with: members(4)), oldLeader], .leaderReturned(NodeID(1))),
             (ids(4), [report(4), report(1), report(2)], .quorumAnswers(ids(1, 2))),
             (ids(4, 5), [report(4), damaged], .damagedFounder(NodeID(5))),
             (ids(4), [report(4) { $0.version = .coordination }], .olderVersion),
@@ -119,7 +129,7 @@ struct PromotionTests {
     func notices() {
         let notice = succession(members(4, 5))
         func reaction(_ node: MemberReport) -> Standing? {
-            node.standing.reaction(to: notice, as: node.identity, in: node.cluster, start: 3)
+            node.reaction(to: [notice], start: 3)
         }
         let rival = promoted(1, by: succession(members(1), to: 99))
         #expect(reaction(report(1)) == .superseded(by: ClusterID(88)))
@@ -131,12 +141,53 @@ struct PromotionTests {
         #expect(rival.isRival(of: promoted(4, by: notice)) && !rival.isRival(of: report(2)))
     }
 
-    @Test("A frozen node returns to a leader only if it knows that nothing was founded")
-    func thaw() {
-        let (own, leader) = (frozen(5, with: members(4, 5)), report(1) { $0.leader = NodeID(1) })
-        let founding = report(4) { $0.standing = .founding(succession(members(4, 5))) }
-        #expect(own.mayThaw(among: [leader, report(4)]))
-        for others in [[leader], [report(4)], [leader, founding]] { #expect(!own.mayThaw(among: others)) }
+    @Test("A successor that was given up stops nothing, and sees a rival")
+    func abandoned() throws {
+        let (made, reinstated) = (succession(members(4)), report(1) { $0.ignored = [ClusterID(88)] })
+        #expect(reinstated.reaction(to: [made], start: 1) == nil)
+        #expect(reinstated.reaction(to: [succession(members(5), to: 99)], start: 1) == .superseded(by: ClusterID(99)))
+        #expect(promoted(4, by: made).isRival(of: reinstated))
+        #expect(try judge(ids(1), reinstated, promoted(4, by: made)).step == .freeze(ids(1)))
+    }
+
+    @Test("A tentative founder supersedes nobody, and is followed only by those who still count on it")
+    func invitations() {
+        let made = succession(members(4, 5, 6))
+        let (founder, following) = (tentative(4, by: made), Standing.following(.init(made, end: end(2, 10), start: 1)))
+        let (pledged, estranged) = (frozen(6, with: made.survivors), frozen(6, with: members(5, 6)))
+        let cases: [(MemberReport, [MemberReport], Standing?)] = [
+            (pledged, [founder], following), (pledged, [founder, oldLeader], nil), (pledged, [oldLeader], nil),
+            (report(1), [founder], nil), (report(6), [founder], nil), (frozen(3, with: members(3, 4, 5, 6)), [founder], nil),
+            (estranged, [founder], nil), (estranged, [tentative(5, by: made)], following),
+            (estranged, [promoted(4, by: made), oldLeader], following),
+        ]
+        for (own, others, standing) in cases { #expect(own.reaction(among: others, start: 1) == standing) }
+        #expect(!promoted(5, by: succession(members(5, 6), to: 99)).isRival(of: founder))
+    }
+
+    @Test("The command waits for a second survivor only while one may come")
+    func secondSurvivor() throws {
+        let made = succession(members(4, 5, 6))
+        let (founder, pledged) = (tentative(4, by: made), frozen(5, with: made.survivors))
+        #expect(try judge(ids(4, 5), founder, pledged).step == .wait(made))
+        #expect(try judge(ids(4, 5), founder, tentative(5, by: made), oldLeader).step == .wait(made))
+        #expect(throws: PromotionRefusal.leaderReturned(NodeID(1))) { try judge(ids(4, 5), pledged, founder, oldLeader) }
+        #expect(throws: PromotionRefusal.abandoned(NodeID(4))) { try judge(ids(4, 5), founder, report(5)) }
+        #expect(try judge(ids(5, 6), frozen(5, with: members(5, 6)), frozen(6, with: members(5, 6)), founder).step == .found)
+    }
+
+    @Test("A founder goes on alone only if no other survivor and no old leader answers")
+    func alone() throws {
+        let made = succession(members(4, 5))
+        let founder = tentative(4, by: made)
+        let promotion = try judge(ids(4), founder)
+        #expect(promotion.step == .freeze(ids(4)) && !promotion.keepsAcknowledgedWrites)
+        #expect(founder.mayTakeStep(with: ids(4)) && !founder.mayTakeStep(with: ids(4, 5)))
+        let cases: [(MemberReport, PromotionRefusal)] = [
+            (oldLeader, .leaderReturned(NodeID(1))), (frozen(5, with: made.survivors), .otherSurvivors(ids(4, 5))),
+            (promoted(5, by: succession(members(5), to: 99)), .abandoned(NodeID(4))),
+        ]
+        for (other, refusal) in cases { #expect(throws: refusal) { try judge(ids(4), founder, other) } }
     }
 
     @Test("Entries that the old cluster may have replaced count as lost")
@@ -174,7 +225,9 @@ struct PromotionTests {
         var state = ReplicatedState()
         state.topology.plan = Plan(voters: ["east": 3], leaderSites: ["east"])
         state.topology.assigned = [4...6]
-        for node in ids(4, 5) { state.topology.profiles[node] = MemberProfile(site: "west", zone: "") }
+        // The tail of the log has removed node 5.
+        state.configuration = Configuration(voters: ids(1), learners: ids(4))
+        state.topology.profiles[NodeID(4)] = MemberProfile(site: "west", zone: "")
         let next = state.successorTopology(after: succession(members(4, 5)))
         #expect(next.plan == Plan(voters: ["west": 2]))
         #expect(next.assigned == [4...6, 10_006...10_006])
@@ -183,7 +236,9 @@ struct PromotionTests {
     @Test("Calls and answers survive encoding, and none can be cut short")
     func bytes() throws {
         let made = succession(members(4, 5))
-        let steps = PromotionCall.Step.allCases.map { PromotionCall.step($0, of: ClusterID(77), survivors: made.survivors) }
+        let steps = PromotionCall.Step.allCases.map {
+            PromotionCall.step($0, of: ClusterID(77), survivors: made.survivors, keeping: LogIndex(9))
+        }
         for call in steps + [.survey, .announce([made])] { #expect(try PromotionCall(decoding: call.encoded()) == call) }
         let standings: [Standing] = [
             .frozen(survivors: made.survivors, end: made.fork), .founding(made), .following(.init(made, end: nil, start: 2)),
@@ -194,7 +249,8 @@ struct PromotionTests {
         loss.objects = [
             LostObject(bucket: "docs", key: try ObjectKey([97]), kind: .version(.null), size: 3, modifiedMilliseconds: 4)
         ]
-        var answers: [PromotionAnswer] = [.busy, .failed("why"), .loss(loss), .report(promoted(4, by: made))]
+        var answers: [PromotionAnswer] = [.busy, .failed("why"), .loss(loss), .report(tentative(4, by: made))]
+        answers.append(.report(report(1) { $0.ignored = [ClusterID(88)] }))
         for standing in standings { answers.append(.report(report(4) { $0.standing = standing })) }
         for answer in answers {
             let bytes = answer.encoded()

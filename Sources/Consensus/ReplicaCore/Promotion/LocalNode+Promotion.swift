@@ -2,6 +2,16 @@ import Raft
 
 /// What the nodes of a promoted cluster still have to do.
 extension LocalNode {
+    package static let tentativeReason =
+        "the promotion is waiting for a second survivor to catch up (docs/operations/sites.md)"
+
+    /// None of the other survivors votes yet, so they may still go on without the founder. Such a cluster only hands out its state:
+    /// it takes no writes or commands, confirms no reads, and supersedes nobody.
+    package var isTentative: Bool {
+        !topology.pendingVoters.isEmpty
+            && topology.pendingVoters.count + 1 == min(genesis?.members.count ?? 0, Plan.voterCountMax)
+    }
+
     /// The notices for the nodes of the clusters that this one descends from, the oldest first.
     package var successions: [Succession] {
         guard let genesis, let founder = genesis.configuration.voters.first else { return [] }
@@ -41,9 +51,7 @@ extension LocalNode {
     }
 
     private func isReadyToVote(_ node: NodeID) -> Bool {
-        guard let genesis, let progress = core.progress(of: node), progress.isActive, progress.state == .replicate,
-            hears(node, at: now), keepsUp(node)
-        else { return false }
+        guard let genesis, hears(node, at: now), hasLog(node) else { return false }
         return bodyReport(of: node)?.missingCount(upTo: genesis.index) == 0
     }
 }

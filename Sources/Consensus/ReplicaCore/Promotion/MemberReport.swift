@@ -23,12 +23,16 @@ package struct MemberReport: Hashable, Sendable {
     package var lagMilliseconds: UInt64?
     /// One for each cluster that its state descends from, the oldest first.
     package var successions: [Succession] = []
+    /// See `LocalNode.isTentative`.
+    package var isTentative = false
+    /// The successors of its cluster that the operator has given up.
+    package var ignored: [ClusterID] = []
 
     package init(_ identity: NodeIdentity, cluster: ClusterID?) { (self.identity, self.cluster) = (identity, cluster) }
 
-    package init(_ local: LocalNode, standing: Standing, at now: ClockReading) {
+    package init(_ local: LocalNode, standing: Standing, ignored: [ClusterID] = [], at now: ClockReading) {
         self.init(local.identity, cluster: local.cluster)
-        self.standing = standing
+        (self.standing, self.ignored, isTentative) = (standing, ignored, local.isTentative)
         version = local.version
         end = LogEnd(term: local.core.term(at: local.core.lastIndex) ?? .zero, index: local.core.lastIndex)
         if case .frozen(_, let recorded) = standing { end = recorded }
@@ -51,18 +55,44 @@ package struct MemberReport: Hashable, Sendable {
 
     package func succession(of predecessor: ClusterID?) -> Succession? { successions.first { $0.predecessor == predecessor } }
 
-    /// Whether the two clusters were promoted from the same one, and neither from the other.
+    /// Whether both clusters accept writes and neither will stop the other: they were promoted from the same one, or the other is
+    /// this one's predecessor and was reinstated.
     package func isRival(of other: MemberReport) -> Bool {
-        cluster != other.cluster && succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
+        guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
+        if other.ignored.contains(cluster) { return true }
+        return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
             && successions.contains { other.succession(of: $0.predecessor) != nil }
     }
 
-    /// Whether this frozen node goes back to its cluster: that has a leader again, and no survivor has taken the next step. To Raft,
-    /// the node was merely down.
-    package func mayThaw(among others: [MemberReport]) -> Bool {
-        guard case .frozen(let survivors, _) = standing else { return false }
-        let undecided = ([self] + others).filter { $0.cluster == cluster && $0.standing.stopReason(in: cluster) != .reopening }
-        return undecided.contains { $0.leader == $0.node }
-            && survivors.allSatisfy { survivor in undecided.contains { $0.identity == survivor.identity } }
+    // MARK: Steps
+
+    /// A founder that is waiting for a second survivor leads, and may be promoted alone all the same.
+    func givesUpWaiting(with nodes: [NodeID]) -> Bool {
+        isTentative && isRunning && successions.last?.founder == node && nodes == [node]
+    }
+
+    package func mayTakeStep(with nodes: [NodeID]) -> Bool {
+        (leader == nil || givesUpWaiting(with: nodes)) && standing.mayFreeze(with: nodes, in: cluster)
+    }
+
+    // MARK: Notices
+
+    /// What supersedes the nodes of its predecessors.
+    package var notices: [Succession] { isTentative ? [] : successions }
+
+    /// What this node becomes when it gets the notices; nil: it stays as it is.
+    package func reaction(to notices: [Succession], start: UInt64) -> Standing? {
+        let heeded = notices.filter { !ignored.contains($0.successor) }
+        return heeded.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
+    }
+
+    /// The same for a frozen node that has asked all members. It also joins a tentative cluster, but only that of a node which it
+    /// has pledged to go on with, and not while the old cluster works.
+    package func reaction(among others: [MemberReport], start: UInt64) -> Standing? {
+        if let next = reaction(to: others.flatMap(\.notices), start: start) { return next }
+        guard case .frozen(let pledge, _) = standing, !others.contains(where: { $0.cluster == cluster && $0.leader != nil })
+        else { return nil }
+        let offers = others.filter { pledge.member($0.node) != nil }.flatMap(\.successions)
+        return reaction(to: offers.filter { $0.survivors.member(node)?.identity == identity }, start: start)
     }
 }

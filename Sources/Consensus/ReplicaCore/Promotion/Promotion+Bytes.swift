@@ -26,6 +26,11 @@ extension [UInt8] {
         }
     }
 
+    package mutating func append(ignored: [ClusterID]) {
+        appendLittleEndian(UInt16(ignored.count))
+        for cluster in ignored { appendLittleEndian(cluster.rawValue) }
+    }
+
     mutating func append(successions: [Succession]) {
         appendLittleEndian(UInt16(successions.count))
         for succession in successions { append(succession: succession) }
@@ -45,6 +50,8 @@ extension [UInt8] {
         append(ifKnown: report.leader?.rawValue)
         append(ifKnown: report.lagMilliseconds)
         append(successions: report.successions)
+        self += [report.isTentative ? 1 : 0]
+        append(ignored: report.ignored)
     }
 
     mutating func append(loss: PromotionLoss) {
@@ -113,6 +120,14 @@ extension BytesReader {
         }
     }
 
+    package mutating func readIgnored() throws(DecodingFault) -> [ClusterID] {
+        var ignored: [ClusterID] = []
+        for _ in 0..<(try readCount16("ignored", max: Topology.predecessorCountMax)) {
+            ignored.append(ClusterID(try readUInt64()))
+        }
+        return ignored
+    }
+
     mutating func readSurvivors() throws(DecodingFault) -> [Member] { try readMembers(max: MembershipLimits.listCountMax) }
 
     mutating func readSuccessions() throws(DecodingFault) -> [Succession] {
@@ -137,6 +152,8 @@ extension BytesReader {
         if try readBool("leader") { report.leader = try readNode("leader") }
         report.lagMilliseconds = try readIfKnown("lag")
         report.successions = try readSuccessions()
+        report.isTentative = try readBool("is tentative")
+        report.ignored = try readIgnored()
         return report
     }
 

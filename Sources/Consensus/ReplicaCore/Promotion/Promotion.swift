@@ -26,17 +26,19 @@ package struct Promotion: Sendable {
     /// Members that answer, and are no survivors.
     package private(set) var excluded: [NodeID] = []
 
-    /// - Parameter others: of those in `own.members` that have answered.
+    /// - Parameter others: of those in `own.members` that have answered, and of the former members if `own` is tentative.
     package init(survivors: [NodeID], own: MemberReport, others: [MemberReport]) throws(PromotionRefusal) {
         founder = own
         let nodes = survivors.sorted()
         try Self.check(nodes, own)
-        let made = Self.succession(madeBy: nodes, own)
-        if let made, own.hasState, own.leader != nil {
+        let all = [own] + others
+        let members = all.filter { $0.cluster == own.cluster }
+        let newest = members.max { $0.applied < $1.applied } ?? own
+        let made = Self.succession(madeBy: nodes, own, newest.configuration)
+        if let made, own.hasState, own.leader != nil, !own.isTentative {
             step = .done(made)
             return
         }
-        let all = [own] + others
         var reports: [MemberReport] = []
         for node in nodes {
             guard let member = own.members.member(node) else { throw .notMember(node) }
@@ -45,14 +47,20 @@ package struct Promotion: Sendable {
             pledge.append(member)
             reports.append(report)
         }
-        if let decided = made ?? all.lazy.compactMap({ Self.decision(of: $0, about: own.cluster) }).first {
-            guard decided.survivors.map(\.node) == nodes else { throw .otherSurvivors(decided.survivors.map(\.node)) }
+        if let decided = made ?? all.compactMap({ Self.decision(of: $0, binding: own, nodes) }).first {
+            guard decided.isContinued(by: nodes) else { throw .otherSurvivors(decided.survivors.map(\.node)) }
+            try Self.requireProspect(of: decided, all)
             step = .wait(decided)
             return
         }
-        let members = all.filter { $0.cluster == own.cluster }
-        let newest = members.max { $0.applied < $1.applied } ?? own
-        try Self.requireOutage(members, newest.configuration)
+        if own.givesUpWaiting(with: nodes), let begun = own.successions.last {
+            try Self.requireProspect(of: begun, all)
+            if others.contains(where: { begun.survivors.member($0.node) != nil }) {
+                throw .otherSurvivors(begun.survivors.map(\.node))
+            }
+        } else {
+            try Self.requireOutage(members, newest.configuration)
+        }
         try Self.requireAgreement(on: nodes, members)
         let adrift = reports.filter { Self.isAdrift($0, among: all) }
         guard adrift.isEmpty else {
@@ -65,7 +73,9 @@ package struct Promotion: Sendable {
         founder = try Self.founder(among: reports)
         excluded = members.map(\.node).filter { !nodes.contains($0) }.sorted()
         let lost = newest.configuration.members.filter { !nodes.contains($0) }
-        keepsAcknowledgedWrites = !newest.configuration.isQuorum(holders: lost) && !founder.isChangingMembers
+        // A tentative cluster does not know what its own promotion has lost.
+        keepsAcknowledgedWrites =
+            !newest.configuration.isQuorum(holders: lost) && !founder.isChangingMembers && !founder.isTentative
         let unfrozen = reports.filter { $0.isRunning || $0.standing.survivors.map(\.node) != nodes }
         if !unfrozen.isEmpty { step = .freeze(unfrozen.map(\.node)) }
     }
@@ -80,21 +90,43 @@ package struct Promotion: Sendable {
     }
 
     /// The promotion that this very command has made. Once the voters have moved elsewhere, the same survivors mean a new one.
-    private static func succession(madeBy nodes: [NodeID], _ own: MemberReport) -> Succession? {
+    private static func succession(madeBy nodes: [NodeID], _ own: MemberReport, _ configuration: Configuration) -> Succession? {
         var last = own.successions.last
         if case .following(let departure) = own.standing, !own.hasState { last = departure.succession }
-        guard own.isRunning, last?.survivors.map(\.node) == nodes else { return nil }
-        return !own.hasState || own.configuration.isQuorum(holders: nodes) ? last : nil
+        guard own.isRunning, let last, last.isContinued(by: nodes) else { return nil }
+        if nodes.count < last.survivors.count, !configuration.voters.allSatisfy(nodes.contains) { return nil }
+        return configuration.voters.isEmpty || configuration.isQuorum(holders: nodes) ? last : nil
     }
 
-    private static func decision(of report: MemberReport, about cluster: ClusterID?) -> Succession? {
-        if case .founding(let decided) = report.standing, decided.predecessor == cluster { return decided }
-        return report.succession(of: cluster)
+    private static func decision(of report: MemberReport, binding own: MemberReport, _ nodes: [NodeID]) -> Succession? {
+        if case .founding(let decided) = report.standing, decided.predecessor == own.cluster { return decided }
+        guard let decided = report.succession(of: own.cluster), !own.ignored.contains(decided.successor) else { return nil }
+        // A founder that this survivor has given up cannot hold it back by returning.
+        let wasLeftOut = !nodes.contains(report.node) && own.standing.survivors.member(report.node) == nil
+        return report.isTentative && wasLeftOut && decided.survivors.member(own.node) != nil ? nil : decided
+    }
+
+    /// Refuses to wait for a second survivor if none is going to follow the founder.
+    private static func requireProspect(of made: Succession, _ all: [MemberReport]) throws(PromotionRefusal) {
+        guard all.contains(where: { $0.node == made.founder && $0.cluster == made.successor && $0.isTentative }) else { return }
+        let rest = all.filter { $0.node != made.founder && made.survivors.member($0.node) != nil }
+        for report in rest {
+            if report.cluster == made.successor { return }
+            if case .following(let departure) = report.standing, departure.succession.successor == made.successor { return }
+        }
+        guard rest.isEmpty || rest.contains(where: { $0.standing.survivors.member(made.founder) != nil }) else {
+            throw .abandoned(made.founder)
+        }
+        if let leader = all.filter({ $0.cluster == made.predecessor }).compactMap(\.leader).first {
+            throw .leaderReturned(leader)
+        }
     }
 
     private static func requireOutage(_ members: [MemberReport], _ configuration: Configuration) throws(PromotionRefusal) {
+        let hasBegun = members.contains { $0.standing.stopReason(in: $0.cluster) == .frozen }
         for report in members {
-            if let leader = report.leader { throw .leaderAnswers(leader, to: report.node) }
+            guard let leader = report.leader else { continue }
+            throw hasBegun ? .leaderReturned(leader) : .leaderAnswers(leader, to: report.node)
         }
         let voters = members.filter { $0.isRunning && configuration.hasVoter($0.node) }.map(\.node).sorted()
         if !voters.isEmpty, configuration.isQuorum(holders: voters) { throw .quorumAnswers(voters) }

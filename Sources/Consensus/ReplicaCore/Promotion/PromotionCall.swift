@@ -1,12 +1,13 @@
 import MetadataState
+package import Raft
 
 /// What one node asks of another in a promotion (docs/formats/promotion.md). Each call may be repeated.
 package enum PromotionCall: Hashable, Sendable {
     case survey
     /// The caller's cluster has superseded these.
     case announce([Succession])
-    /// A step of the promotion of that cluster with those survivors.
-    case step(Step, of: ClusterID, survivors: [Member])
+    /// A step of the promotion of that cluster with those survivors. `found` fails unless it can keep the log through that entry.
+    case step(Step, of: ClusterID, survivors: [Member], keeping: LogIndex)
 
     package enum Step: UInt8, Hashable, Sendable, CaseIterable {
         /// Find out what would be lost, and change nothing.
@@ -25,10 +26,11 @@ package enum PromotionCall: Hashable, Sendable {
         case .announce(let successions):
             bytes += [2]
             bytes.append(successions: successions)
-        case .step(let step, let cluster, let survivors):
+        case .step(let step, let cluster, let survivors, let last):
             bytes += [3, step.rawValue]
             bytes.appendLittleEndian(cluster.rawValue)
             bytes.append(survivors)
+            bytes.appendLittleEndian(last.rawValue)
         }
         return bytes
     }
@@ -41,7 +43,8 @@ package enum PromotionCall: Hashable, Sendable {
         case 2: self = .announce(try reader.readSuccessions())
         case 3:
             self = .step(
-                try reader.readCode("step"), of: ClusterID(try reader.readUInt64()), survivors: try reader.readSurvivors())
+                try reader.readCode("step"), of: ClusterID(try reader.readUInt64()), survivors: try reader.readSurvivors(),
+                keeping: try reader.readIndex("keeping"))
         case let code: throw .unknownCode(field: "call", code: UInt64(code))
         }
         try reader.expectEnd()

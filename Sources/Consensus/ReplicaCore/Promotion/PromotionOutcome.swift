@@ -64,6 +64,8 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
     case reader(NodeID)
     case unreachable(NodeID)
     case leaderAnswers(NodeID, to: NodeID)
+    case leaderReturned(NodeID)
+    case abandoned(NodeID)
     case quorumAnswers([NodeID])
     case otherSurvivors([NodeID])
     case superseded(by: ClusterID)
@@ -77,8 +79,14 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
     /// The request is wrong whatever state the cluster is in.
     package var isInvalid: Bool { self == .invalidSurvivors }
 
-    /// The same request may succeed in a moment.
-    package var isPassing: Bool { if case .busy = self { true } else { false } }
+    /// For the admin API. Only a request that was `Refused` cannot succeed in a moment.
+    package var code: String {
+        switch self {
+        case .busy: "Busy"
+        case .unreachable: "Unreachable"
+        default: "Refused"
+        }
+    }
 
     package var description: String {
         func list(_ nodes: [NodeID]) -> String { nodes.map { "\($0.rawValue)" }.joined(separator: ",") }
@@ -91,6 +99,10 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .unreachable(let node): "Node \(node) does not answer. Start it, or leave it out of the survivors."
         case .leaderAnswers(let leader, let node):
             "The cluster still has a leader: node \(leader)\(leader == node ? "" : ", which node \(node) hears"). To move a working cluster, use `site switch`."
+        case .leaderReturned(let leader):
+            "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/operations/sites.md."
+        case .abandoned(let founder):
+            "The other survivors have gone on without node \(founder), so the cluster that it founded will never serve. Stop it, and rejoin or replace it."
         case .quorumAnswers(let voters):
             "A quorum of the voters answers (\(list(voters))), so the cluster can elect a leader without a promotion."
         case .otherSurvivors(let nodes):

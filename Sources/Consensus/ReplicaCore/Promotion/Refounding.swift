@@ -37,7 +37,10 @@ extension ReplicatedState {
         var next = old
         let others = succession.survivors.map(\.node).filter { $0 != succession.founder }
         next.pendingVoters = Array(others.prefix(Plan.voterCountMax - 1))
-        let sites = ([succession.founder] + next.pendingVoters).map { old.profile(of: $0).site }
+        // An entry that was never committed may have removed a survivor, and its profile. It counts for the others' site.
+        let voters = [succession.founder] + next.pendingVoters
+        var sites = voters.filter { configuration.members.hasSorted($0) }.map { old.profile(of: $0).site }
+        if let site = sites.first { sites += repeatElement(site, count: voters.count - sites.count) } else { next.plan = nil }
         next.plan?.voters = Dictionary(sites.map { ($0, 1) }, uniquingKeysWith: +)
         next.plan?.leaderSites.removeAll { !sites.contains($0) }
         (next.slowMark, next.drains, next.areVotersChosen) = (nil, [:], true)

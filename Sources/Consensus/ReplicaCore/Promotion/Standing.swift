@@ -29,6 +29,11 @@ package struct Succession: Hashable, Sendable {
         (self.committed, self.founder, self.survivors) = (committed, founder, survivors)
     }
 
+    /// Whether a command that names these nodes continues this promotion. It needs only the founder and one other survivor.
+    func isContinued(by nodes: [NodeID]) -> Bool {
+        nodes.contains(founder) && nodes.count >= min(2, survivors.count) && nodes.allSatisfy { survivors.member($0) != nil }
+    }
+
     /// The entry up to which a log of the predecessor is certain to agree with what the successor has kept.
     package func lastSharedIndex(with log: StoredLog) -> LogIndex {
         // Two logs that have entries of one term are equal up to the earlier of those entries.
@@ -40,11 +45,13 @@ package struct Succession: Hashable, Sendable {
 /// How far a node has come in a promotion. Each change is durable before the node acts on it or reports it.
 ///
 /// ```
-///   ordinary ◄─► frozen ─┬─► founding ──────────────► ordinary, in the new cluster
+///   ordinary ──► frozen ─┬─► founding ──────────────► ordinary, in the new cluster
 ///      │           ▲     └─► following ─┬───────────► ordinary, once it has the new state
 ///      │           └──── returning ◄────┘ the founder died first
 ///      └─► superseded ── rejoin ─► following
 /// ```
+///
+/// Only the operator's `reinstate` makes a frozen or superseded node ordinary again.
 package enum Standing: Hashable, Sendable {
     case ordinary
     /// It takes no part in its cluster, so its log stays as it is.
@@ -89,14 +96,14 @@ package enum Standing: Hashable, Sendable {
         }
     }
 
-    /// A frozen node may only drop survivors, so two promotions cannot each count on it.
-    package func mayFreeze(with nodes: [NodeID], in cluster: ClusterID?) -> Bool {
+    /// A frozen node may only drop survivors.
+    func mayFreeze(with nodes: [NodeID], in cluster: ClusterID?) -> Bool {
         guard case .frozen(let survivors, _) = self else { return stopReason(in: cluster) == nil }
         return nodes.allSatisfy { survivors.member($0) != nil }
     }
 
     /// What a node of `cluster` becomes when it gets the notice; nil: it stays as it is.
-    package func reaction(to notice: Succession, as own: NodeIdentity, in cluster: ClusterID?, start: UInt64) -> Standing? {
+    func reaction(to notice: Succession, as own: NodeIdentity, in cluster: ClusterID?, start: UInt64) -> Standing? {
         guard notice.predecessor == cluster else { return nil }
         guard case .frozen(let survivors, let end) = self else {
             return stopReason(in: cluster) == nil ? .superseded(by: notice.successor) : nil

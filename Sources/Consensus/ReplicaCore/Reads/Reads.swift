@@ -72,6 +72,7 @@ struct Reads: Sendable {
     /// Calls between two rounds share the next one. - Returns: the position to wait for; nil while no leader is known.
     @discardableResult
     private mutating func askForIndex(_ local: inout LocalNode) -> UInt64? {
+        if local.isTentative { return nil }
         do throws(ProposalRefusal) {
             let position = try local.core.readIndex()
             // Forgetting the newest round loses freshness, never correctness.

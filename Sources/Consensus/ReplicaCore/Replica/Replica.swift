@@ -266,6 +266,7 @@ package struct Replica: Sendable {
             return
         }
         if let defect = command.defect { return local.tell(caller, .refused(.because(.invalid, defect))) }
+        if local.isTentative { return local.tell(caller, .refused(.because(.conflict, LocalNode.tentativeReason))) }
         if command.needsSites, local.version < .sites { return local.tell(caller, .refused(.notUpgraded)) }
         switch command {
         case .changeTopology, .join, .leave: topologyCommands.begin(command, caller, &local)

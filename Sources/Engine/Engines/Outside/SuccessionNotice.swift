@@ -7,21 +7,25 @@ package struct SuccessionNotice: Hashable, Sendable {
     /// The ids of the two clusters.
     package var predecessor: String
     package var successor: String
-    /// The last entry of the predecessor's log that the successor has.
-    package var forkIndex: UInt64
+    /// The last entry of the predecessor's log that the successor has. Nil withdraws the notice: that successor was given up.
+    package var forkIndex: UInt64?
 
-    package init(predecessor: String, successor: String, forkIndex: UInt64) {
+    private static let withdrawal = "withdrawn"
+
+    package init(predecessor: String, successor: String, forkIndex: UInt64?) {
         (self.predecessor, self.successor, self.forkIndex) = (predecessor, successor, forkIndex)
     }
 
     fileprivate init?(key: String) {
         let fields = key.split(separator: "/")
-        guard fields.count == 4, let index = UInt64(fields[3]) else { return nil }
-        self.init(predecessor: String(fields[1]), successor: String(fields[2]), forkIndex: index)
+        guard fields.count == 4, UInt64(fields[3]) != nil || fields[3] == Self.withdrawal else { return nil }
+        self.init(predecessor: String(fields[1]), successor: String(fields[2]), forkIndex: UInt64(fields[3]))
     }
 
     fileprivate static func prefix(about cluster: String) -> String { "superseded/\(cluster)/" }
-    fileprivate var key: String { Self.prefix(about: predecessor) + "\(successor)/\(forkIndex)" }
+    fileprivate var key: String {
+        Self.prefix(about: predecessor) + "\(successor)/\(forkIndex?.description ?? Self.withdrawal)"
+    }
 }
 
 extension OutsideBodyStore {
@@ -37,14 +41,15 @@ extension OutsideBodyStore {
 
     /// Stores that do not answer are skipped.
     package func notice(about cluster: String) async -> SuccessionNotice? {
+        var notices: [SuccessionNotice] = []
         for client in (try? registeredClients()) ?? [] {
             guard let page = try? await client.list(prefix: SuccessionNotice.prefix(about: cluster), after: nil) else {
                 continue
             }
-            let notices = page.entries.compactMap { SuccessionNotice(key: $0.key) }
-            if let found = notices.first(where: { $0.predecessor == cluster }) { return found }
+            notices += page.entries.compactMap { SuccessionNotice(key: $0.key) }.filter { $0.predecessor == cluster }
         }
-        return nil
+        let withdrawn = notices.filter { $0.forkIndex == nil }.map(\.successor)
+        return notices.first { !withdrawn.contains($0.successor) }
     }
 
     private func registeredClients() throws(EngineError) -> [any OutsideStore] {

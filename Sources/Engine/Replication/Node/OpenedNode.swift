@@ -175,7 +175,7 @@ extension RaftNode {
                 configuration: informed, identity: contents.identity, identityFile: identityFile, storage: storage,
                 writer: try startThreads(log, applier, metrics, relay), applier: applier,
                 publication: publication, replica: replica, metrics: metrics, bodies: bodies,
-                promotion: PromotionState(contents.standing))
+                promotion: PromotionState(contents.standing, ignored: contents.ignored))
         } catch {
             store.close()
             throw error

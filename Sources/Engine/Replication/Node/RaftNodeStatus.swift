@@ -191,6 +191,7 @@ extension RaftNode {
             let remedy = isPossible ? "is being rebuilt from a peer" : "will be rebuilt when all members are upgraded"
             return (.recovering, "the store is damaged and \(remedy)")
         }
+        if replica.local.isTentative { return (.recovering, LocalNode.tentativeReason) }
         guard core.leader != nil else { return (.recovering, "there is no leader") }
         if let behind = replica.local.entriesBeforeReady {
             return (.recovering, "\(behind) committed entries are not applied yet")

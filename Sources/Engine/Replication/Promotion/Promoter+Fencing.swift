@@ -8,15 +8,14 @@ import Synchronization
 /// How the nodes of a superseded cluster learn of it: they are told, they ask a member that has turned them away, or they find a
 /// notice in an outside store.
 extension Promoter {
-    func heed(_ notices: [Succession]) async {
-        guard let (cluster, start) = await onLoop({ ($0.replica.local.cluster, $0.replica.local.start) }),
-            let notice = notices.first(where: { $0.predecessor == cluster })
+    func heed(_ notices: [Succession]) async { await react { $0.reaction(to: notices, start: $1) } }
+
+    private func react(_ reaction: (MemberReport, _ start: UInt64) -> Standing?) async {
+        // Most notices change nothing, and must not get in the way of a step.
+        guard let start = await onLoop({ $0.replica.local.start }), let before = await report(), reaction(before, start) != nil
         else { return }
         await exclusively { own in
-            guard let next = own.standing.reaction(to: notice, as: own.identity, in: own.cluster, start: start) else {
-                return nil
-            }
-            try await adopt(next)
+            if let next = reaction(own, start) { try await adopt(next) }
             return nil
         }
     }
@@ -31,7 +30,7 @@ extension Promoter {
 
     func inquire(of member: NodeID) async {
         guard let own = await report(), own.version >= .sites else { return }
-        await heed(await survey(own.members.filter { $0.node == member }, .survey).flatMap(\.successions))
+        await heed(await survey(own.members.filter { $0.node == member }, .survey).flatMap(\.notices))
     }
 
     /// Runs until it is cancelled. A cluster that was never promoted makes no calls.
@@ -50,47 +49,44 @@ extension Promoter {
             values.rivals = values.rivals.filter { rival in former.contains { $0.node == rival.key } }
         }
         guard !former.isEmpty, let own = await report() else { return }
-        let reports = await survey(former, .announce(own.successions))
+        let reports = await survey(former, .announce(own.notices))
         for other in reports {
             let rival = own.isRival(of: other) ? other.cluster : nil
             if let rival, !node.rivals.contains(rival) {
                 node.logger.critical(
-                    "Another site was promoted too, and both accept writes: keep one, and rejoin the nodes of the other",
+                    "Another site runs as a separate cluster, and both accept writes: keep one, and rejoin the nodes of the other",
                     metadata: ["cluster": "\(rival)", "node": "\(other.node)"])
             }
             node.promotion.values.withLock { $0.rivals[other.node] = rival }
         }
-        await heed(reports.flatMap(\.successions))
+        await heed(reports.flatMap(\.notices))
     }
 
-    /// A frozen node does not depend on the operator's command to come to an end.
+    /// A tentative founder tells nobody, so the other survivors look for it.
     private func lookAround() async {
-        guard let before = await report() else { return }
-        let others = await survey(before.members, .survey)
-        await heed(others.flatMap(\.successions))
-        guard before.mayThaw(among: others) else { return }
-        await exclusively { own in
-            if own.standing == before.standing { try await record(.ordinary) }
-            return nil
-        }
+        guard let own = await report() else { return }
+        let others = await survey(own.members + own.standing.survivors, .survey)
+        await react { $0.reaction(among: others, start: $1) }
     }
 
     /// Runs until it is cancelled. The stores may be all that two sites can both reach.
     func exchangeNoticesThroughStores() async {
-        var posted: Set<ClusterID> = []
+        var posted: Set<SuccessionNotice> = []
         repeat {
             guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
                 own.standing.stopReason(in: cluster) == nil
             else { continue }
-            for succession in own.successions where !posted.contains(succession.predecessor) {
-                let notice = SuccessionNotice(
-                    predecessor: "\(succession.predecessor)", successor: "\(cluster)", forkIndex: succession.fork.index.rawValue
-                )
-                if await engine.outside.post(notice) { posted.insert(succession.predecessor) }
+            let due =
+                own.notices.map {
+                    SuccessionNotice(
+                        predecessor: "\($0.predecessor)", successor: "\(cluster)", forkIndex: $0.fork.index.rawValue)
+                } + own.ignored.map { SuccessionNotice(predecessor: "\(cluster)", successor: "\($0)", forkIndex: nil) }
+            for notice in due where !posted.contains(notice) {
+                if await engine.outside.post(notice) { posted.insert(notice) }
             }
-            guard let notice = await engine.outside.notice(about: "\(cluster)"), let successor = UInt64(notice.successor) else {
-                continue
-            }
+            guard let notice = await engine.outside.notice(about: "\(cluster)"), let successor = UInt64(notice.successor),
+                !own.ignored.contains(ClusterID(successor))
+            else { continue }
             await exclusively { own in
                 // This notice does not name the survivors, so a node that has frozen meanwhile waits for a call.
                 if own.standing.stopReason(in: cluster) == nil { try await adopt(.superseded(by: ClusterID(successor))) }

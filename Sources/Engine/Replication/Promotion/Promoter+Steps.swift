@@ -19,10 +19,10 @@ extension Promoter {
         switch question {
         case .survey: break
         case .announce(let notices): await heed(notices)
-        case .step(let step, let cluster, let survivors):
+        case .step(let step, let cluster, let survivors, let last):
             let answer = await exclusively { own -> PromotionAnswer? in
                 guard own.cluster == cluster, survivors.contains(where: { $0.identity == own.identity }) else { return .busy }
-                return try await perform(step, of: cluster, survivors, own)
+                return try await perform(step, of: cluster, survivors, keeping: last, own)
             }
             if let answer { return answer }
         }
@@ -43,23 +43,28 @@ extension Promoter {
 
     /// - Returns: nil: it is done.
     private func perform(
-        _ step: PromotionCall.Step, of cluster: ClusterID, _ survivors: [Member], _ own: MemberReport
+        _ step: PromotionCall.Step, of cluster: ClusterID, _ survivors: [Member], keeping last: LogIndex, _ own: MemberReport
     ) async throws -> PromotionAnswer? {
         let nodes = survivors.map(\.node)
-        guard own.leader == nil, own.standing.mayFreeze(with: nodes, in: cluster), await node.reasonOfStop() != .reopening
-        else {
-            return .busy
-        }
+        guard own.mayTakeStep(with: nodes), await node.reasonOfStop() != .reopening else { return .busy }
         switch (step, own.standing) {
         case (.rehearse, _): return .loss(try await rehearse(nodes, own))
         case (.freeze, .frozen(_, let end)): try await record(.frozen(survivors: survivors, end: end))
         case (.freeze, _): try await freeze(with: survivors)
-        case (.found, .frozen(let pledged, let end)) where pledged.map(\.node) == nodes && own.hasState && !own.isDamaged:
+        case (.found, .frozen(let pledged, _)) where pledged.map(\.node) == nodes && own.hasState && !own.isDamaged:
+            let end = try await stageRestores(own, from: nodes)
+            guard end.index >= last else {
+                throw RaftNodeError.promotion(
+                    "the file that entry \(end.index.next) restores has vanished, so more would be lost than was shown")
+            }
             let succession = Succession(
                 predecessor: cluster, successor: ClusterID(.random(in: 1 ... .max)), fork: end,
                 committed: min(own.applied, end.index), founder: own.node, survivors: survivors)
             try await record(.founding(succession))
         case (.recall, .following(let departure)) where departure.end != nil && !own.hasState:
+            // A node that has got the state meanwhile may be counted on as a voter, and must keep it.
+            await halt(.reopening)
+            guard await report()?.hasState == false else { return .busy }
             try await record(.returning(departure, survivors: survivors))
         case (.found, _), (.recall, _): return .busy
         }
@@ -95,10 +100,9 @@ extension Promoter {
                 try await Task.sleep(for: .milliseconds(node.configuration.tickMilliseconds))
             }
             guard let own = await report() else { throw CancellationError() }
-            let end = try await stageRestores(own)
             // A frozen node applies nothing after a restart, and must still know the members.
             if !own.isDamaged { try await blocking { try $0.applier.store.flush() } }
-            try await record(.frozen(survivors: survivors, end: end))
+            try await record(.frozen(survivors: survivors, end: own.end))
         } catch {
             await halt(.reopening)
             throw error
@@ -113,15 +117,15 @@ extension Promoter {
 
     /// Fetches the snapshot files that the unapplied entries restore.
     ///
-    /// - Returns: the end of the log, or the entry before the first restore whose file no node can supply.
-    private func stageRestores(_ own: MemberReport) async throws -> LogEnd {
+    /// - Returns: the end of the log, or the entry before the first restore whose file no survivor has.
+    private func stageRestores(_ own: MemberReport, from survivors: [NodeID]) async throws -> LogEnd {
         var last = max(own.applied, LogIndex(engine.appliedIndex ?? 0))
         while last < own.end.index {
             let entries = try await blocking { [last] in
                 try $0.writer.entries(from: last.next, through: own.end.index, byteCountMax: TailReplay.readByteCountMax)
             }
             for entry in entries {
-                if let file = entry.restoredFile, try await !stage(file, for: entry.index) {
+                if let file = entry.restoredFile, try await !stage(file, for: entry.index, from: survivors) {
                     let term = await onLoop { [last] in $0.replica.local.core.term(at: last) ?? .zero }
                     return LogEnd(term: term ?? .zero, index: last)
                 }
@@ -131,16 +135,17 @@ extension Promoter {
         return own.end
     }
 
-    /// - Returns: false if the file cannot be read from any node. - Throws: if it cannot be written here.
-    private func stage(_ file: StoredBody, for index: LogIndex) async throws -> Bool {
+    /// - Returns: false only if every survivor says that it has no such file. A failure to read it may pass, and is thrown.
+    private func stage(_ file: StoredBody, for index: LogIndex, from survivors: [NodeID]) async throws -> Bool {
         let (path, fileSystem) = (TailReplay.stagedPath(for: index, node.configuration), engine.fileSystem)
         let files = ReplacementFiles(source: engine.backupSource, threads: engine.readThreads, logger: node.logger)
         do throws(BackupError) { try await files.copy(file, to: path) } catch {
             try await blocking { _ in try fileSystem.removeAll(path) }
-            switch error {
-            case .body, .bodyStore: return false
-            default: throw error
-            }
+            if try await !engine.keeper.absent([file], from: survivors).isEmpty { return false }
+            let cause = if case .body(_, let cause) = error { "\(cause)" } else { "\(error)" }
+            throw RaftNodeError.promotion(
+                "entry \(index) restores a snapshot from the body \(file.id), which a survivor has, but it cannot be copied (\(cause))"
+            )
         }
         try await blocking { node in
             try fileSystem.open(path, .read).synchronize()
@@ -150,10 +155,9 @@ extension Promoter {
     }
 
     private func rehearse(_ survivors: [NodeID], _ own: MemberReport) async throws -> PromotionLoss {
-        let isFrozen = own.standing.stopReason(in: own.cluster) == .frozen
         let result: Result<PromotionLoss, any Error>
         do {
-            let last = isFrozen ? own.end.index : try await stageRestores(own).index
+            let last = try await stageRestores(own, from: survivors).index
             var loss = try await findLoss(through: last, survivors)
             if last < own.end.index { loss.skippedRestore = last.next }
             result = .success(loss)
@@ -161,7 +165,7 @@ extension Promoter {
         try await blocking { node in
             let (paths, fileSystem) = (node.configuration.statePaths, node.configuration.fileSystem)
             try fileSystem.removeAll(paths.rehearsal)
-            for name in try fileSystem.list(paths.snapshots) where !isFrozen && name.hasPrefix(TailReplay.stagedPrefix) {
+            for name in try fileSystem.list(paths.snapshots) where name.hasPrefix(TailReplay.stagedPrefix) {
                 try fileSystem.removeAll("\(paths.snapshots)/\(name)")
             }
         }

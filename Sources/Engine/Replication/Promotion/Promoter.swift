@@ -21,7 +21,8 @@ struct Promoter: Sendable {
         for _ in 0..<Self.roundCountMax {
             guard let own = await report() else { break }
             try Promotion.check(survivors, own)
-            let others = await survey(own.members, .survey)
+            let former = own.isTentative ? await onLoop({ $0.replica.local.formerMembers }) : nil
+            let others = await survey(own.members + (former ?? []), .survey)
             let promotion = try Promotion(survivors: survivors, own: own, others: others)
             let (founder, reports) = (promotion.founder, [own] + others)
             switch promotion.step {
@@ -34,16 +35,16 @@ struct Promoter: Sendable {
             }
             // This also proves that the founder can apply its log, before anything is changed.
             if rehearsed?.founder != founder.node || rehearsed?.end != founder.end {
-                guard case .loss(var loss) = try await ask(founder.node, to: .rehearse, promotion, reports) else { break }
-                loss.skippedRestore = loss.skippedRestore ?? rehearsed?.loss.skippedRestore
+                guard case .loss(let loss) = try await ask(founder.node, to: .rehearse, promotion, reports) else { break }
                 rehearsed = (founder.node, founder.end, loss)
                 guard acceptsLoss else { return PromotionOutcome(.preview, promotion, loss: loss) }
                 // It may have taken long enough for the old site to come back.
                 continue
             }
             guard case .freeze(let nodes) = promotion.step else {
-                _ = try await ask(founder.node, to: .found, promotion, reports)
-                return PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss)
+                let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss)
+                _ = try await ask(founder.node, to: .found, promotion, reports, keeping: outcome.lastIndex)
+                return outcome
             }
             for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }
         }
@@ -51,12 +52,13 @@ struct Promoter: Sendable {
     }
 
     private func ask(
-        _ id: NodeID, to step: PromotionCall.Step, _ promotion: Promotion, _ reports: [MemberReport]
+        _ id: NodeID, to step: PromotionCall.Step, _ promotion: Promotion, _ reports: [MemberReport],
+        keeping last: LogIndex = .zero
     ) async throws(PromotionRefusal) -> PromotionAnswer {
         guard let member = promotion.pledge.first(where: { $0.node == id }),
             let cluster = reports.first(where: { $0.node == id })?.cluster
         else { throw .unreachable(id) }
-        let question = PromotionCall.step(step, of: cluster, survivors: promotion.pledge)
+        let question = PromotionCall.step(step, of: cluster, survivors: promotion.pledge, keeping: last)
         switch await call(member, question, timeoutMilliseconds: settings.stepMilliseconds) {
         // Without an answer the step may have happened. The next survey tells.
         case nil, .busy?: throw .busy(id)
@@ -69,7 +71,9 @@ struct Promoter: Sendable {
 
     /// Nil: the node is closed.
     func report() async -> MemberReport? {
-        await onLoop { MemberReport($0.replica.local, standing: $0.promotion.standing, at: BootClock.now) }
+        await onLoop {
+            MemberReport($0.replica.local, standing: $0.promotion.standing, ignored: $0.promotion.ignored, at: BootClock.now)
+        }
     }
 
     func onLoop<Value: Sendable>(_ body: @escaping @Sendable (RaftNode) -> Value) async -> Value? {
@@ -79,7 +83,8 @@ struct Promoter: Sendable {
     /// The reports of the other nodes that answer, sorted by node.
     func survey(_ members: [Member], _ question: PromotionCall) async -> [MemberReport] {
         await withTaskGroup(of: PromotionAnswer?.self) { group in
-            for member in members where member.identity != node.identity {
+            var asked: Set = [node.identity]
+            for member in members where asked.insert(member.identity).inserted {
                 group.addTask { await call(member, question, timeoutMilliseconds: settings.surveyMilliseconds) }
             }
             var reports: [MemberReport] = []
@@ -119,7 +124,7 @@ extension ReplicatedEngine {
                     caller.resume(returning: .success(try await promoter.promote(survivors, acceptsLoss: acceptsLoss)))
                 } catch { caller.resume(returning: .failure(error)) }
             }
-            if !isRunning { caller.resume(returning: .failure(.failed(node.identity.node, "it is closed"))) }
+            if !isRunning { caller.resume(returning: .failure(.unreachable(node.identity.node))) }
         }
         return try result.get()
     }

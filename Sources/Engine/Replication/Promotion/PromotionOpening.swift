@@ -9,15 +9,19 @@ import ReplicaCore
 
 /// Carries out on the disk what a node's standing asks for, before the node opens. The identity names the next cluster last, so
 /// a start after a crash comes here again. Every call blocks.
-struct PromotionOpening {
+package struct PromotionOpening {
     let configuration: RaftNodeConfiguration
     let bodiesPath: String
+
+    package init(configuration: RaftNodeConfiguration, bodiesPath: String) {
+        (self.configuration, self.bodiesPath) = (configuration, bodiesPath)
+    }
 
     var file: NodeIdentityFile {
         NodeIdentityFile(dataDirectory: configuration.dataDirectory, fileSystem: configuration.fileSystem)
     }
 
-    func run() throws {
+    package func run() throws {
         guard let contents = try file.load(), contents.identity.node == configuration.nodeID, let cluster = contents.cluster
         else {
             return

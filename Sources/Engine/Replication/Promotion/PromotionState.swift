@@ -19,8 +19,12 @@ final class PromotionState: Sendable {
     }
 
     let values: Mutex<Values>
+    let ignored: [ClusterID]
 
-    init(_ standing: Standing) { values = Mutex(Values(standing: standing)) }
+    init(_ standing: Standing, ignored: [ClusterID]) {
+        values = Mutex(Values(standing: standing))
+        self.ignored = ignored
+    }
 
     var standing: Standing { values.withLock { $0.standing } }
 
@@ -59,7 +63,7 @@ final class PromotionState: Sendable {
 }
 
 extension RaftNode {
-    /// Other clusters that were promoted from the same one as this. Neither side fences the other.
+    /// See `MemberReport.isRival`.
     package var rivals: [ClusterID] { promotion.values.withLock { Set($0.rivals.values) }.sorted { $0.rawValue < $1.rawValue } }
 }
 

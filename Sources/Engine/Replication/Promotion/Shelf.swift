@@ -26,11 +26,12 @@ struct Shelf {
         for directory in directories {
             let (whole, partial) = ("\(directory)/\(name)", "\(directory)/\(name).partial")
             // Once the folder has its name, what lies beside it belongs to the next cluster.
-            if try fileSystem.list(directory).contains(name) { continue }
-            let names = try fileSystem.list(directory).filter { holds($0, in: directory, keepsStore: keepsStore) }
-            try fileSystem.makeDirectories(partial)
-            try move(names, from: directory, to: partial)
-            try fileSystem.rename(partial, to: whole)
+            let names = try fileSystem.list(directory)
+            if !names.contains(name) {
+                try fileSystem.makeDirectories(partial)
+                try move(names.filter { holds($0, in: directory, keepsStore: keepsStore) }, from: directory, to: partial)
+                try fileSystem.rename(partial, to: whole)
+            }
             try fileSystem.synchronizeDirectory(directory)
         }
     }

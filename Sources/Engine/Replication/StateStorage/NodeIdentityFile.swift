@@ -17,6 +17,8 @@ package struct NodeIdentityFile: Sendable {
         /// Starts so far. No two starts of a disk have the same count.
         package var startCount: UInt64
         package var standing = Standing.ordinary
+        /// The successors of its cluster that the operator has given up.
+        package var ignored: [ClusterID] = []
 
         /// The node is between two clusters, and its store or log may be set aside.
         package var isMoving: Bool { standing.stopReason(in: cluster) == .reopening }
@@ -122,9 +124,14 @@ package struct NodeIdentityFile: Sendable {
     ///
     /// - Throws: `.missing`.
     @discardableResult
-    package func record(_ standing: Standing, in cluster: ClusterID? = nil) throws(NodeIdentityError) -> Contents {
+    package func record(_ standing: Standing, in cluster: ClusterID? = nil, ignored: [ClusterID]? = nil)
+        throws(NodeIdentityError) -> Contents
+    {
         var contents = try existing()
         contents.standing = standing
+        if let ignored { contents.ignored = Array(ignored.suffix(Topology.predecessorCountMax)) }
+        // `rejoin` may lead into a cluster that was given up.
+        contents.ignored.removeAll { $0 == cluster }
         if let cluster { (contents.cluster, contents.isRemoved) = (cluster, false) }
         return try store(contents)
     }
@@ -169,7 +176,7 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
         case .removed(let directory, let node, let cluster):
             "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used"
         case .superseded(let directory, let cluster, let successor):
-            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster. See docs/operations/sites.md"
+            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster, or `rustfs-metadata reinstate` if it is gone for good. See docs/operations/sites.md"
         }
     }
 }
@@ -194,12 +201,16 @@ extension NodeIdentityFile.Contents {
 
     func encode() -> [UInt8] {
         var bytes = Self.magic
-        bytes.appendLittleEndian(standing == .ordinary ? Self.layoutVersion : Self.standingLayoutVersion)
+        let isPlain = standing == .ordinary && ignored.isEmpty
+        bytes.appendLittleEndian(isPlain ? Self.layoutVersion : Self.standingLayoutVersion)
         bytes.append(identity)
         bytes.append((cluster == nil ? Membership.none : isRemoved ? .removed : .member).rawValue)
         bytes.appendLittleEndian(cluster?.rawValue ?? 0)
         bytes.appendLittleEndian(startCount)
-        if standing != .ordinary { bytes.append(standing: standing) }
+        if !isPlain {
+            bytes.append(standing: standing)
+            bytes.append(ignored: ignored)
+        }
         bytes.appendLittleEndian(bytes.checksum)
         return bytes
     }
@@ -218,7 +229,9 @@ extension NodeIdentityFile.Contents {
             cluster = membership == .none ? nil : ClusterID(clusterValue)
             isRemoved = membership == .removed
             startCount = try reader.readUInt64()
-            if version == Self.standingLayoutVersion { standing = try reader.readStanding() }
+            if version == Self.standingLayoutVersion {
+                (standing, ignored) = (try reader.readStanding(), try reader.readIgnored())
+            }
             let checksum = try reader.readUInt32()
             try reader.expectEnd()
             guard checksum == Array(bytes.dropLast(4)).checksum else {

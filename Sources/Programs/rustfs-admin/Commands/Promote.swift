@@ -8,6 +8,8 @@ struct Promote: AdminCommand {
             "Send it to one of the survivors. Without --accept-loss it only shows what would be lost. If it is interrupted, run it again."
     )
 
+    private static let reportInterval = Duration.seconds(10)
+
     @OptionGroup var connection: ConnectionOptions
 
     @Option(help: ArgumentHelp("The ids of the nodes that form the new cluster, like 4,5,6.", valueName: "ids"))
@@ -32,35 +34,41 @@ struct Promote: AdminCommand {
         connection.output.show(json: AdminJSON.encode(result), lines: [ending])
     }
 
-    /// The survivors restart on the way, so once the promotion may have begun, failures are no reason to give up.
-    /// - Returns: the first answer, which alone describes the loss, with the stage and cluster of the last.
+    /// The survivors restart on the way, so once the promotion may have begun, silence is no reason to give up. A refusal is: a
+    /// command that outlasted it would promote at the next outage.
+    /// - Returns: the last answer that describes the loss, with the stage and cluster of the very last.
     private func outcome(of request: PromotionRequest, _ client: AdminClient) async throws(AdminFailure) -> PromotionDocument {
         let end = ContinuousClock.now + .seconds(seconds(otherwise: 3600))
-        var first: PromotionDocument?
+        var known: PromotionDocument?
         var (mayHaveBegun, obstacle) = (false, "")
+        var reportAt = ContinuousClock.now + Self.reportInterval
         repeat {
             do throws(AdminFailure) {
                 let answer: PromotionDocument = try await document(
                     client, "/sites/promote", posting: AdminJSON.encode(request), secondsDefault: 3600)
-                if first == nil, connection.output == .table { for line in Self.lines(answer) { Console.write(line) } }
-                var result = first ?? answer
+                if connection.output == .table { for line in Self.lines(answer) { Console.write(line) } }
+                var result = answer.lostBodies == nil ? known ?? answer : answer
                 (result.stage, result.promoted, result.clusterId) = (answer.stage, answer.promoted, answer.clusterId)
                 if !acceptLoss || answer.promoted { return result }
-                (first, mayHaveBegun, obstacle) = (result, true, "The survivors are restarting and catching up.")
+                (known, mayHaveBegun, obstacle) = (result, true, "The survivors are restarting and catching up.")
             } catch {
                 guard acceptLoss else { throw error }
                 switch error {
                 case .unknown: mayHaveBegun = true
                 case .unavailable where mayHaveBegun: break
-                case .answered(409, let refusal) where first != nil || refusal.code == "Busy": break
+                case .answered(409, let refusal) where refusal.code == "Busy" || mayHaveBegun && refusal.code == "Unreachable":
+                    break
                 default: throw error
                 }
                 obstacle = error.message
             }
-            Console.redraw("Waiting: \(obstacle.prefix { $0 != "\n" }.prefix(70))")
+            // Restarts pass in silence. What lasts longer may need the operator.
+            if .now > reportAt {
+                Console.warn("Waiting: \(obstacle)")
+                reportAt = .now + Self.reportInterval
+            }
             try? await Task.sleep(for: .milliseconds(250))
         } while ContinuousClock.now < end
-        Console.redraw("")
         throw .unknown("The promotion did not finish in time. Run the same command again to continue. \(obstacle)")
     }
 

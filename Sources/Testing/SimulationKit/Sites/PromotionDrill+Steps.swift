@@ -17,9 +17,7 @@ extension PromotionDrill {
     }
 
     func perform(_ step: PromotionCall.Step, on id: NodeID, _ pledge: [Member]) throws(InvariantViolation) {
-        guard let own = report(of: id), let cluster = own.cluster, own.leader == nil,
-            own.standing.mayFreeze(with: pledge.map(\.node), in: cluster)
-        else { return }
+        guard let own = report(of: id), let cluster = own.cluster, own.mayTakeStep(with: pledge.map(\.node)) else { return }
         switch (step, own.standing) {
         case (.freeze, .frozen(_, let end)): try record(.frozen(survivors: pledge, end: end), on: id)
         case (.freeze, _): try freeze(id, with: pledge)
@@ -28,7 +26,8 @@ extension PromotionDrill {
                 predecessor: cluster, successor: ClusterID(random.next() | 1), fork: end,
                 committed: min(own.applied, end.index), founder: id, survivors: pledge)
             try record(.founding(succession), on: id)
-        case (.recall, .following(let departure)): try record(.returning(departure, survivors: pledge), on: id)
+        case (.recall, .following(let departure)) where !own.hasState:
+            try record(.returning(departure, survivors: pledge), on: id)
         default: break
         }
     }
@@ -43,7 +42,7 @@ extension PromotionDrill {
         try record(.frozen(survivors: pledge, end: end), on: id)
     }
 
-    private func record(_ standing: Standing, on id: NodeID) throws(InvariantViolation) {
+    func record(_ standing: Standing, on id: NodeID) throws(InvariantViolation) {
         let node = machine(id).node
         node.standing = standing
         try perhapsCrash(id)
@@ -71,27 +70,23 @@ extension PromotionDrill {
         let node = machine(id).node
         switch own.standing {
         case .frozen:
-            let others = survey(own.members, from: id)
-            try heed(others.flatMap(\.successions), on: id)
-            if node.standing == own.standing, own.mayThaw(among: others) { try record(.ordinary, on: id) }
+            if let next = own.reaction(among: survey(own.members, from: id), start: node.startCount) {
+                try record(next, on: id)
+            }
         case .following where own.hasState:
             node.standing = .ordinary
             try perhapsCrash(id)
         default:
             for other in survey(node.process?.replica.local.formerMembers ?? [], from: id) {
-                try heed(own.successions, on: other.node)
+                try heed(own.notices, on: other)
             }
         }
     }
 
-    private func heed(_ notices: [Succession], on id: NodeID) throws(InvariantViolation) {
-        let (node, home) = machine(id)
-        for notice in notices {
-            if let next = node.standing.reaction(to: notice, as: node.identity, in: node.cluster, start: node.startCount) {
-                try record(next, on: id)
-            }
-            if home === old, !survivors.contains(id) { node.knowsSuccessor = true }
-        }
+    private func heed(_ notices: [Succession], on own: MemberReport) throws(InvariantViolation) {
+        let (node, home) = machine(own.node)
+        if let next = own.reaction(to: notices, start: node.startCount) { try record(next, on: own.node) }
+        if !notices.isEmpty, home === old, !survivors.contains(own.node) { node.knowsSuccessor = true }
     }
 
     // MARK: Starts
@@ -106,6 +101,9 @@ extension PromotionDrill {
             let founder = machine(departure.succession.founder)
             move(node, to: founder.home, as: node.standing)
             guard exchange(&losesFounder, with: false) else { return try perhapsCrash(founder.node.id) }
+            try ensure(
+                .promotionsKeepWrites, founder.home.checker?.clients.acknowledgedIndex == .zero,
+                "node \(founder.node.id) has acknowledged a write before another survivor had its state")
             try founder.home.retire(founder.node, as: .lost, reason: "the founder dies")
             survivors.removeAll { $0 == founder.node.id }
         case .returning(let departure, let pledge):

@@ -100,7 +100,7 @@ final class PromotionDrill {
         return cut
     }
 
-    /// The link comes back when one survivor is frozen. That node must return to its cluster by itself.
+    /// The link comes back when one survivor is frozen. The operator reinstates that node.
     private func giveUp(_ saved: [SimulatedNode]) throws(InvariantViolation) {
         // The voters have to stay who they are for the real disaster.
         try old.insist(on: .changeTopology(.pause(milliseconds: .max)), .convergesWhenHealed)
@@ -114,7 +114,8 @@ final class PromotionDrill {
         try perform(.freeze, on: survivors[0], promotion?.pledge ?? [])
         old.network.mend(cut)
         old.reconnectAll()
-        try advance(.convergesWhenHealed, for: "the frozen node to thaw") { saved.allSatisfy { $0.standing == .ordinary } }
+        try advance(.convergesWhenHealed, for: "the frozen node to run") { saved.allSatisfy(\.isUp) }
+        try record(.ordinary, on: survivors[0])
         try old.stopClients()
         try old.insist(on: .changeTopology(.resume), .convergesWhenHealed)
         old.resumeClients()

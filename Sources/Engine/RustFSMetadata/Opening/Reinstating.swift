@@ -1,0 +1,27 @@
+import FileAccess
+import NIOPosix
+import ReplicaCore
+import Replication
+
+extension ReplicatedMetadataEngine {
+    /// Lets a closed node that a promotion has frozen or superseded run in its old cluster again.
+    ///
+    /// - Parameters:
+    ///   - directory: The node's data directory.
+    ///   - clusterID: The promoted cluster to give up, with all its writes. It is required for a superseded node, whose error
+    ///     names it. Make sure that this cluster no longer runs.
+    /// - Throws: ``MetadataError/Code/membershipRefused`` if the node has already left its old cluster.
+    public static func reinstate(directory: String, abandoning clusterID: UInt64? = nil) async throws(MetadataError) {
+        let directory = AbsolutePath.of(directory)
+        do {
+            try await NIOThreadPool.singleton.runIfActive {
+                let file = NodeIdentityFile(dataDirectory: directory, fileSystem: POSIXFileSystem())
+                guard try file.load() != nil else {
+                    throw RaftNodeError.promotion("\(directory) is not the data directory of a cluster node")
+                }
+                let lock = try DataDirectoryLock(directory: directory, fileSystem: POSIXFileSystem())
+                try withExtendedLifetime(lock) { try file.reinstate(ignoring: clusterID.map { ClusterID($0) }) }
+            }
+        } catch { throw MetadataError(opening: error) }
+    }
+}

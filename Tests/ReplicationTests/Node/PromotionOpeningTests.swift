@@ -1,0 +1,136 @@
+import FileAccess
+import FileAccessTestKit
+import KeyValueStore
+import Logging
+import MetadataState
+import Raft
+import RaftStorage
+import ReplicaCore
+import ReplicaTestKit
+import Replication
+import Testing
+
+/// The directories of node 2 of `ApplyBench.genesis`.
+private struct Survivor {
+    let directory: TemporaryStateDirectory
+
+    var file: NodeIdentityFile { NodeIdentityFile(dataDirectory: directory.path, fileSystem: POSIXFileSystem()) }
+
+    var configuration: RaftNodeConfiguration {
+        var node = RaftNodeConfiguration(
+            nodeID: NodeID(2), nodes: [], listenHost: "127.0.0.1", listenPort: 0, dataDirectory: directory.path,
+            logDirectory: "\(directory.path)/log", statePaths: directory.paths,
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        (node.log.segmentByteCount, node.store) = (1 << 16, StateBench.options)
+        return node
+    }
+
+    func open(through fileSystem: any FileSystem = POSIXFileSystem()) throws {
+        var node = configuration
+        node.fileSystem = fileSystem
+        try PromotionOpening(configuration: node, bodiesPath: directory.path).run()
+    }
+
+    func openLog(isExpected: Bool = true) throws -> (log: SegmentedLog, recovered: RecoveredLog) {
+        try SegmentedLog.open(
+            directory: configuration.logDirectory, fileSystem: POSIXFileSystem(),
+            identity: LogIdentity(clusterID: LogIdentity.ClusterID(high: 1, low: 102), groupID: 0, nodeID: 2),
+            settings: configuration.log, expecting: isExpected ? .existing : .any)
+    }
+
+    /// One object is applied. A second one, and the removal of node 3, are only in the log.
+    func fill() throws -> Succession {
+        var bench = try StateBench(directory)
+        defer { bench.store.close() }
+        try bench.found()
+        try bench.put(1)
+        try bench.apply(.raiseVersion(.sites))
+        try bench.store.flush()
+        let put = SessionOperation(
+            session: ApplyBench.session(3), sequenceNumber: SequenceNumber(50), mark: SequenceNumber(50),
+            operation: try TestOperations.put("tail", 2)[...])
+        let removal = ConfigurationChange([MembershipStep(.remove, NodeID(3))])
+        let tail = [
+            Entry(index: bench.index + 1, term: Term(2), payload: Command.operation(put).encoded()),
+            Entry(index: bench.index + 2, term: Term(2), type: .configurationChange, payload: removal.encoded()),
+        ]
+        let log = try openLog(isExpected: false).log
+        let mark = SnapshotMark(index: bench.index, term: Term(2), configuration: ApplyBench.genesis.configuration)
+        try log.append(LogBatch(beginningBehind: mark))
+        try log.append(LogBatch(entries: tail))
+        try log.write()
+        try log.synchronize()
+        _ = try file.create(node: NodeID(2), incarnation: Incarnation(102))
+        _ = try file.join(ClusterID(77))
+        return Succession(
+            predecessor: ClusterID(77), successor: ClusterID(88), fork: LogEnd(term: Term(2), index: tail[1].index),
+            committed: bench.index, founder: NodeID(2), survivors: Array(ApplyBench.genesis.members.dropFirst()))
+    }
+
+    func expect(_ standing: Standing, in cluster: UInt64, objectCount: UInt64?, lastIndex: LogIndex, _ step: Comment) throws {
+        let (identity, bench) = (try #require(try file.load()), try StateBench(directory))
+        defer { bench.store.close() }
+        #expect(identity.standing == standing && identity.cluster == ClusterID(cluster), step)
+        #expect(bench.machine.state.cluster == (objectCount == nil ? nil : identity.cluster), step)
+        let reader = MetadataReader(bench.store.makeSnapshot(), tier: .all)
+        let count = try reader.bucket(named: TestOperations.bucket).map { try reader.usage(of: $0).versionCount }
+        #expect(count == objectCount, step)
+        #expect(try openLog().recovered.lastIndex == lastIndex, step)
+    }
+
+    /// Kills the opening of a copy at each call that changes the disk, and opens it again.
+    func crashEverywhere(_ check: (Survivor, _ step: Comment) throws -> Void) throws {
+        for step in 1... {
+            let (copy, fileSystem) = (Survivor(directory: try directory.crashed()), StoppingFileSystem(.stop(at: step)))
+            try? copy.open(through: fileSystem)
+            try copy.open()
+            try check(copy, "step \(step)")
+            guard fileSystem.stepCount < step else { continue }
+            #expect(step > 20)
+            return
+        }
+    }
+}
+
+@Suite("A survivor's start, killed at every step")
+struct PromotionOpeningTests {
+    private let survivor: Survivor
+    private let made: Succession
+
+    private var departure: Standing.Departure { Standing.Departure(made, end: made.fork, start: 1) }
+
+    init() throws {
+        survivor = Survivor(directory: try TemporaryStateDirectory())
+        made = try survivor.fill()
+    }
+
+    private func expectOldMetadata(on node: Survivor, _ step: Comment) throws {
+        try node.expect(
+            .frozen(survivors: made.survivors, end: made.fork), in: 77, objectCount: 1, lastIndex: made.fork.index, step)
+    }
+
+    @Test("The founder keeps the tail of its log")
+    func founding() throws {
+        try survivor.file.record(.founding(made))
+        try survivor.crashEverywhere { try $0.expect(.ordinary, in: 88, objectCount: 2, lastIndex: .zero, $1) }
+    }
+
+    @Test("A follower begins empty, and can still take its metadata back")
+    func following() throws {
+        try survivor.file.record(.following(departure))
+        try survivor.crashEverywhere { node, step in
+            try node.expect(.following(departure), in: 88, objectCount: nil, lastIndex: .zero, step)
+            try node.file.record(.returning(departure, survivors: made.survivors))
+            try node.open()
+            try expectOldMetadata(on: node, step)
+        }
+    }
+
+    @Test("A recalled follower has its store and its log again")
+    func returning() throws {
+        try survivor.file.record(.following(departure))
+        try survivor.open()
+        try survivor.file.record(.returning(departure, survivors: made.survivors))
+        try survivor.crashEverywhere(expectOldMetadata)
+    }
+}
