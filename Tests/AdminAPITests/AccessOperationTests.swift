@@ -7,6 +7,7 @@ import Testing
 
 /// Performs nothing, and remembers what was asked of it.
 final class FakeAccess: AccessAdministration {
+    let accounts = ["0b": "backup"]
     static let secret = "a-secret-of-this-test"
 
     private let asked = Mutex<[AccessRequest]>([])

@@ -10,7 +10,10 @@ import Testing
 @Suite("The autopilot, sites, tenants and drains")
 struct TopologyOperationTests {
     static let commands: [(HTTPMethod, String, String?, OperatorCommand)] = [
-        (.POST, "/autopilot/plan", #"{"voters":{"eu_West":3}}"#, .changeTopology(.setPlan(Plan(voters: ["eu_West": 3])))),
+        (
+            .POST, "/autopilot/plan", #"{"voters":{"eu_West":3}}"#,
+            .changeTopology(.amendPlan(from: nil, to: Plan(voters: ["eu_West": 3])))
+        ),
         (.POST, "/autopilot/pause", "{}", .changeTopology(.pause(milliseconds: .max))),
         (.POST, "/autopilot/pause", #"{"for_ms":5}"#, .changeTopology(.pause(milliseconds: 5))),
         (.POST, "/autopilot/resume", "{}", .changeTopology(.resume)),
@@ -18,7 +21,7 @@ struct TopologyOperationTests {
         (.DELETE, "/autopilot/tokens/0123456789AB", nil, .changeTopology(.revokeToken(id: "0123456789ab"))),
         (.POST, "/sites/switch", #"{"to":"west"}"#, .switchSite("west")),
         (.POST, "/tenants", #"{"user":"backup","weight":1}"#, .changeTopology(.setTenantWeight("user:backup", 1))),
-        (.POST, "/tenants", #"{"bucket":"www","weight":null}"#, .changeTopology(.setTenantWeight("bucket:www", nil))),
+        (.POST, "/tenants", #"{"bucket":"gone","weight":null}"#, .changeTopology(.setTenantWeight("bucket:gone", nil))),
         (.POST, "/metadata/nodes/2/drain", "{}", .changeTopology(.drain(NodeID(2)))),
         (.DELETE, "/metadata/nodes/2/drain", nil, .changeTopology(.undrain(NodeID(2)))),
     ]
@@ -73,7 +76,7 @@ struct TopologyOperationTests {
         bench.cluster.commit(topology)
         _ = await bench.ask(.POST, "/autopilot/plan", body: #"{"leader_sites":[],"reap_after_ms":9}"#)
         (plan.leaderSites, plan.reapAfter) = ([], 9)
-        #expect(bench.cluster.commands == [.changeTopology(.setPlan(plan))])
+        #expect(bench.cluster.commands == [.changeTopology(.amendPlan(from: topology.plan, to: plan))])
         #expect(bench.log.count("reap_after_ms=9") == 1)
     }
 

@@ -30,7 +30,7 @@ def test_every_page_is_in_the_program_and_guarded(server):
 
 @pytest.mark.parametrize("request_line", [
     "GET api/session", "GET api/s3?/", "POST api/iam", "POST api/share", "GET api/content?/a/b", "GET content?AAAA", "GET api/overview",
-    "GET api/audit", "GET api/buckets", "GET api/admin?/metadata/snapshots"])
+    "GET api/audit", "GET api/tenants", "GET api/buckets", "GET api/admin?/metadata/snapshots"])
 def test_nothing_is_answered_without_a_session(server, request_line):
     method, path = request_line.split()
     assert requests.request(method, server.console_url + path).status_code == 401
@@ -49,6 +49,7 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
         ask = session(server, keys)
         replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={}), ask("s3?/")]
         assert [reply.status_code for reply in replies] == statuses, keys
+        assert ask("tenants").status_code == statuses[1], keys
         assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
 
 

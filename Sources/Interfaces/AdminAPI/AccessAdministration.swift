@@ -6,4 +6,6 @@ package protocol AccessAdministration: Sendable {
     /// - Returns: the fields of the action's result; none where it has no result.
     /// - Throws: why not, with IAM's code and status.
     func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue
+    /// The display name of each account, by its canonical id.
+    var accounts: [String: String] { get }
 }

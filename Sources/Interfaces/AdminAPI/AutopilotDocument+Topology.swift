@@ -19,7 +19,8 @@ extension AutopilotDocument {
         plan = PlanDocument(wanted)
         planMet = sites.allSatisfy(\.meetsPlan)
         slowNode = topology.slowNode(at: time)?.rawValue
-        spares = report?.readySpares.map(\.rawValue) ?? []
+        // The report includes standbys, which replace no voter.
+        spares = (report?.readySpares ?? []).filter { wanted.voters[topology.profile(of: $0).site] != nil }.map(\.rawValue)
         guard let report, report.state != .off, report.state != .unknown, (report.state == .paused) == isPaused else {
             next = "No leader has reported the next step yet."
             return

@@ -16,6 +16,8 @@ struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
     /// Milliseconds UTC.
     let clock: @Sendable () -> UInt64
 
+    var accounts: [String: String] { Dictionary(owners.map { ($0.canonicalID, $0.displayName) }) { first, _ in first } }
+
     func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue {
         if request.action == "ResetSealingKey" {
             do throws(IAMError) { try await store.resetSealingKey() } catch { throw AdminError(error) }

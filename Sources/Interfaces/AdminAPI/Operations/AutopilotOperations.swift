@@ -21,7 +21,8 @@ extension AdminRoute {
         let cluster = try call.cluster
         // What the request omits must not come from an outdated plan.
         try await cluster.catchUp()
-        return .changeTopology(.setPlan(try fields.plan(changing: await cluster.topology().plan)))
+        let old = await cluster.topology().plan
+        return .changeTopology(.amendPlan(from: old, to: try fields.plan(changing: old)))
     }
 
     static let pauseAutopilot = topologyCommand("/autopilot/pause", action: "pause-autopilot", fields: ["for_ms"]) {

@@ -17,7 +17,7 @@ extension AdminRoute {
     }
 
     static let setTenant = topologyCommand("/tenants", action: "set-tenant", fields: TenantDocument.kinds + ["weight"]) {
-        _, fields throws(AdminError) in
+        call, fields throws(AdminError) in
         var labels: [String] = []
         for kind in TenantDocument.kinds {
             guard let name = try fields.textIfAny(kind) else { continue }
@@ -32,6 +32,27 @@ extension AdminRoute {
         guard let weight = try fields.number("weight", in: 1...UInt64(Topology.tenantWeightMax)) else {
             throw .malformed("The field 'weight' is missing; null restores the default.")
         }
+        try await call.require(TenantDocument(label: labels[0]))
         return .changeTopology(.setTenantWeight(labels[0], UInt32(weight)))
+    }
+}
+
+extension AdminCall {
+    /// A weight for a mistyped name would go unnoticed until the next overload.
+    fileprivate func require(_ tenant: TenantDocument) async throws(AdminError) {
+        guard tenant.kind != "bucket" else {
+            _ = try await controls.bucket(tenant.name)
+            return
+        }
+        let (access, entity) = (try self.access, tenant.kind == "user" ? "User" : "Role")
+        if tenant.kind == "user", access.accounts.values.contains(tenant.name) { return }
+        for account in access.accounts.keys {
+            do throws(AdminError) {
+                let request = AccessRequest("Get\(entity)", ["\(entity)Name": tenant.name], account: account)
+                // IAM finds a name in any case, but the gate does not.
+                if try await access.perform(request)[entity]["\(entity)Name"].text == tenant.name { return }
+            } catch { if error.status != .notFound { throw error } }
+        }
+        throw AdminError(TopologyRefusal(.notFound, "no account has a \(tenant.kind) with the exact name '\(tenant.name)'"))
     }
 }

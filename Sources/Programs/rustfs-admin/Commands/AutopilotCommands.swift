@@ -47,11 +47,11 @@ struct AutopilotCommands: ParsableCommand {
         var stableAfter: UInt64?
 
         @Option(
-            help: DurationArgument.help("The least time between two replacements."), transform: DurationArgument.milliseconds)
+            help: DurationArgument.help("The minimum time between two replacements."), transform: DurationArgument.milliseconds)
         var replaceEvery: UInt64?
 
         @Option(
-            help: DurationArgument.help("Mark a voter that has been slower than the others this long."),
+            help: DurationArgument.help("Move the leadership from a node that has been slow this long."),
             transform: DurationArgument.milliseconds)
         var slowAfter: UInt64?
 
@@ -92,7 +92,8 @@ struct AutopilotCommands: ParsableCommand {
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
             let autopilot: AutopilotDocument = try await document(client, "/autopilot")
             var lines = autopilot.summary
-            if let plan = autopilot.plan { lines += ["Spares: \(Amount.nodes(autopilot.spares))", ""] + Self.lines(plan) }
+            let spares = autopilot.spares.isEmpty ? "none" : Amount.nodes(autopilot.spares)
+            if let plan = autopilot.plan { lines += ["Healthy spares: \(spares)", ""] + Self.lines(plan) }
             var table = TextTable([("TIME", .left), ("DECISION", .left)])
             for decision in autopilot.decisions { table.add([decision.time, decision.text]) }
             if !table.rows.isEmpty { lines += [""] + table.lines }
@@ -160,7 +161,7 @@ struct AutopilotCommands: ParsableCommand {
 extension AutopilotDocument {
     var summary: [String] {
         let end = pausedUntil.map { " until \($0)" } ?? ""
-        let outcome = planMet.map { $0 ? ", the plan is met" : ", the plan is not met" } ?? ""
+        let outcome = planMet == false ? ", the plan is not met" : ""
         return ["Autopilot: \(state.rawValue)\(end)\(outcome)", next]
     }
 }

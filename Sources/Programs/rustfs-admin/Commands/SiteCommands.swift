@@ -20,10 +20,9 @@ struct SiteCommands: ParsableCommand {
                 ("LAG", .right), ("ROUND TRIP", .right), ("BODIES MISSING", .right),
             ])
             for site in all.sites {
-                let state = site.isSilent ? "silent" : site.hasLeader ? "leading" : site.voters.isEmpty ? "standby" : "voting"
                 let (lag, trip) = (site.lagMs.map { Amount.duration(milliseconds: $0) }, site.roundTripMs.map { "\($0) ms" })
                 table.add([
-                    site.name, state, Amount.nodes(site.voters), Amount.nodes(site.learners), Amount.nodes(site.readers),
+                    site.name, site.state, Amount.nodes(site.voters), Amount.nodes(site.learners), Amount.nodes(site.readers),
                     Amount.nodes(site.silent), Amount.orUnknown(lag), Amount.orUnknown(trip),
                     Amount.orUnknown(site.bodiesMissing),
                 ])
@@ -75,6 +74,14 @@ struct SiteCommands: ParsableCommand {
             connection.output.show(
                 json: AdminJSON.encode(lost), lines: lost.lostBodies == 0 ? ["No body is lost."] : lost.lines)
         }
+    }
+}
+
+extension SiteDocument {
+    fileprivate var state: String {
+        if isSilent { return "silent" }
+        if !voters.isEmpty { return hasLeader ? "leading" : "voting" }
+        return !learners.isEmpty ? "standby" : readers.isEmpty ? "empty" : "reading"
     }
 }
 

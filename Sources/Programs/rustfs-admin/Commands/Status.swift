@@ -19,8 +19,8 @@ struct Status: AdminCommand {
         if let version = status.programVersion { lines[1] += ", runs \(version)" }
         if let operation = status.operation {
             let exchanged = operation.newNode.map { " by node \($0)" } ?? ""
-            lines.append(
-                "Under way: \(operation.kind) node \(operation.node)\(exchanged), \(operation.step) for \(operation.stepMs) ms")
+            let change = operation.kind == "set_voters" ? "a change of voters" : "\(operation.kind) node \(operation.node)"
+            lines.append("Under way: \(change)\(exchanged), \(operation.step) for \(operation.stepMs) ms")
             if let line = operation.snapshotProgress { lines.append("Node \(operation.newNode ?? operation.node): \(line)") }
         }
         lines.append("")

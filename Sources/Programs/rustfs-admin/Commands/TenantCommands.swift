@@ -9,7 +9,7 @@ struct TenantCommands: ParsableCommand {
     struct Change: AdminCommand {
         static let configuration = CommandConfiguration(
             commandName: "set", abstract: "Set a tenant's weight on all nodes.",
-            discussion: "Under overload, shares are proportional to weights. The tenant does not have to exist yet.")
+            discussion: "Under overload, shares are proportional to weights.")
 
         @OptionGroup var connection: ConnectionOptions
 
