@@ -23,7 +23,10 @@ export function* autopilotProblems(status) {
 
 let [throttledBefore, throttledAt] = [Infinity, 0];
 
-/** Warns for a minute after the count has grown. @param {{throttled_requests: number, time: number}} state */
+/**
+ * Warns for a minute after the count has grown.
+ * @param {{throttled_requests: number, time: number}} state
+ */
 export function* tenantProblems({throttled_requests, time: now}) {
   if (throttled_requests > throttledBefore) throttledAt = now;
   throttledBefore = throttled_requests;
@@ -43,8 +46,8 @@ function details(status) {
   return [
     [...autopilotProblems(status)], card("Next step", null, h("p", status.next)),
     card("Plan", null, facts([
-      ["Voters", Object.entries(status.plan.voters).map(([site, count]) => `${count} in ${site}`).join(", ")],
-      ["Leader", status.plan.leader_sites.join(", then ") || "in any site"], ["Healthy spares", status.spares.map(id => `node ${id}`).join(", ") || "none"],
+      ["Voters", Object.entries(status.plan.voters).map(([site, count]) => (site === "default" ? count : `${count} in ${site}`)).join(", ")],
+      ["Leader", `in ${status.plan.leader_sites.join(", or else ") || "any site"}`], ["Healthy spares", status.spares.map(id => `node ${id}`).join(", ") || "none"],
     ])),
     card("Decisions", null, table(["Time", "Decision.name"], status.decisions.map(each => [time(each.time), each.text]), "None so far.")),
   ];

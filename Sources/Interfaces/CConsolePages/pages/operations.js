@@ -27,7 +27,8 @@ export async function members(_, signal) {
   let status = (await overview()).node.cluster;
   if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/operations/change-size.md to turn it into a cluster."))];
   const place = h("div.card");
-  const cells = node => [`Node ${node.id}`, node.address, node.site, roleOf(node), h(`span.${toneOf(node.status)}`, node.status), row(
+  const ifSites = cell => (status.sites?.some(site => site.name !== "default") ? [cell] : []);
+  const cells = node => [`Node ${node.id}`, node.address, ...ifSites(node.site), roleOf(node), h(`span.${toneOf(node.status)}`, node.status), row(
     node.role === "follower" && node.status === "healthy" && button("Make leader", async () => {
       await admin("POST", "/metadata/leadership", {to: node.id});
       tell(`Node ${node.id} is now the leader.`);
@@ -40,8 +41,8 @@ export async function members(_, signal) {
   function draw({cluster}) {
     const {operation, nodes} = (status = cluster);
     update(
-      place, table(["Member", "Address.wide", "Site.wide", "Role", "State", "[Actions]"], nodes.map(cells)),
-      operation && h("p.warning", `In progress: ${operation.kind} node ${operation.node}, ${operation.step}.`.replaceAll("_", " "),
+      place, table(["Member", "Address.wide", ...ifSites("Site.wide"), "Role", "State", "[Actions]"], nodes.map(cells)),
+      operation && h("p.warning", `In progress: ${operation.kind === "set_voters" ? "a change of voters" : `${operation.kind} node ${operation.node}`}, ${operation.step}.`.replaceAll("_", " "),
         operation.snapshot_bytes ? ` ${Math.floor(100 * operation.snapshot_sent_bytes / operation.snapshot_bytes)}% of the snapshot has been sent.` : ""));
   }
   draw({cluster: status});

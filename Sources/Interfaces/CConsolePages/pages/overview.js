@@ -4,7 +4,7 @@ import {autopilotProblems, tenantProblems} from "./autopilot.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {quotaProblems} from "./quotas.js";
-import {roleOf, seconds, siteGroups, siteProblems} from "./sites.js";
+import {isInSilentSite, roleOf, seconds, siteGroups, siteProblems} from "./sites.js";
 import {storeProblems} from "./stores.js";
 import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
 
@@ -26,7 +26,7 @@ export async function cluster(_, signal) {
     const found = [
       ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state),
       ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit),
-    ];
+    ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
     update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`));
     update(plots, charts.map(each => chart(...each, history)));
@@ -43,7 +43,7 @@ export async function cluster(_, signal) {
 
 function allIsWell(status) {
   const spare = status && spareCount(status.nodes);
-  return note("good", `All is well. ${spare ? `The cluster keeps running if ${counted(spare, "node fails", "nodes fail")}.` : "A cluster of three nodes can tolerate one failure."}`);
+  return note("good", `All is well. ${spare ? `The cluster keeps running if ${counted(spare, "node fails", "nodes fail")}.` : "To tolerate a failure, a cluster needs three voting nodes."}`);
 }
 
 function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
@@ -51,6 +51,8 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
     yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes are running and can reach each other."), guide("lose-the-quorum"));
+  } else if (not_ready && status?.state === "ready") {
+    yield note("warning", "This node is asking load balancers to avoid it", h("p", `Reason: ${not_ready}.`), guide("balance"));
   } else if (not_ready) {
     yield note("bad", "This node is not serving requests", h("p", `Reason: ${not_ready}.`), readLog());
   }
@@ -63,6 +65,7 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   for (const node of status?.nodes ?? []) {
     const replace = session.may_administer && status.leader_id && node.role !== "learner" && row(replaceButton(node, status, `Replace node ${node.id}`));
     const codes = (node.problems ?? []).map(problem => problem.code);
+    if (codes.join() === "silent" && node.role === "learner" && isInSilentSite(node, status.sites)) continue;
     const connection = node.connection_error && h("p", `No connection to ${node.connection_error}`);
     // These have notes of their own.
     const noted = ["silent", "other_disk", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
@@ -115,11 +118,11 @@ function nodes({node: {cluster: status, not_ready}, disk_free_bytes, master_key_
   if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${roleOf(node)}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
-    ["Zone", node.zone], ["Marked as", [node.draining && "draining", node.slow && "slow"].filter(Boolean).join(", ")],
-    node.lag_ms !== undefined && ["Lag", seconds(node.lag_ms)],
+    status.leader_id && node.lag_ms !== undefined && ["Lag", seconds(node.lag_ms)],
     node.applied_index !== undefined && ["Log applied", number(node.applied_index) + (node.lag_entries ? `, ${number(node.lag_entries)} behind` : "")],
     node.bodies_missing !== undefined && node.duty !== "reader" && toneOf(node.status) !== "bad" && ["Large objects", node.bodies_missing ? `${number(node.bodies_missing)} pending (${bytes(node.bodies_missing_bytes)})` : "all present"],
     space(node.disk_free_bytes),
+    ["Zone", node.zone], ["Marked as", [node.draining && "draining", node.slow && "slow"].filter(Boolean).join(", ")],
   ]);
   // More than five nodes do not fit side by side.
   if (status.sites?.some(site => site.name !== "default" || status.nodes.length > 5)) return siteGroups(status, member);

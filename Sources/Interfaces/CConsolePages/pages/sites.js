@@ -16,6 +16,12 @@ export const roleOf = node => (node.role === "learner" && node.duty) || node.rol
 /** @param {Site} site */
 const isSilent = ({voters, learners, silent}) => voters.length + learners.length > 0 && [...voters, ...learners].every(id => silent.includes(id));
 
+/**
+ * The site's note covers such a node.
+ * @param {Member} node @param {Site[]} sites
+ */
+export const isInSilentSite = (node, sites = []) => sites.length > 1 && sites.some(site => site.name === node.site && isSilent(site));
+
 /** @param {Site[]} sites */
 export function* siteProblems(sites = []) {
   if (sites.length < 2) return;
