@@ -622,7 +622,7 @@ paths:
       summary: Make the survivors a new cluster, or preview the loss
       description: |
         Send it to a survivor. With `accept_loss`, repeat it until the stage is `done`. The survivors restart on the way, so
-        expect dropped connections, and 409 with the code `Busy` or `Unreachable`. Stop at `Refused`.
+        expect dropped connections, and 409 with the code `Busy` or `NodeUnreachable`. Stop at `Refused`.
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/Promote" } } }

@@ -83,7 +83,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
     package var code: String {
         switch self {
         case .busy: "Busy"
-        case .unreachable: "Unreachable"
+        case .unreachable: "NodeUnreachable"
         default: "Refused"
         }
     }

@@ -56,7 +56,8 @@ struct Promote: AdminCommand {
                 switch error {
                 case .unknown: mayHaveBegun = true
                 case .unavailable where mayHaveBegun: break
-                case .answered(409, let refusal) where refusal.code == "Busy" || mayHaveBegun && refusal.code == "Unreachable":
+                case .answered(409, let refusal)
+                where refusal.code == "Busy" || mayHaveBegun && refusal.code == "NodeUnreachable":
                     break
                 default: throw error
                 }
