@@ -12,6 +12,8 @@ package final class StoppingFileSystem: FileSystem {
         case failure(at: Int, FileSystemError.Code)
         /// No step of that name succeeds.
         case failures(of: String, FileSystemError.Code)
+        /// Nothing fails, and this runs before each step.
+        case pause(@Sendable () -> Void)
     }
 
     private struct State {
@@ -45,13 +47,14 @@ package final class StoppingFileSystem: FileSystem {
     func step<Result>(
         _ operation: String, _ path: String, _ body: () throws(FileSystemError) -> Result
     ) throws(FileSystemError) -> Result {
+        if case .pause(let look)? = state.withLock({ $0.fault }) { look() }
         let code = state.withLock { state -> FileSystemError.Code? in
             if state.isCounting { state.count += 1 }
             return switch state.fault {
             case .stop(let step) where state.count >= step: .io
             case .failure(let step, let code) where state.count == step: code
             case .failures(let name, let code) where name == operation: code
-            case .stop, .failure, .failures, nil: nil
+            case .stop, .failure, .failures, .pause, nil: nil
             }
         }
         if let code { throw FileSystemError(number: code.number, operation: operation, path: path) }

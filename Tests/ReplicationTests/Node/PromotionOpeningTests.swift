@@ -8,6 +8,7 @@ import RaftStorage
 import ReplicaCore
 import ReplicaTestKit
 import Replication
+import Synchronization
 import Testing
 
 /// The directories of node 2 of `ApplyBench.genesis`.
@@ -78,16 +79,20 @@ private struct Survivor {
         #expect(try openLog().recovered.lastIndex == lastIndex, step)
     }
 
-    /// Kills the opening of a copy at each call that changes the disk, and opens it again.
+    /// Opens what a kill would leave at each file call of the opening. Many calls leave the same files as the one before.
     func crashEverywhere(_ check: (Survivor, _ step: Comment) throws -> Void) throws {
-        for step in 1... {
-            let (copy, fileSystem) = (Survivor(directory: try directory.crashed()), StoppingFileSystem(.stop(at: step)))
-            try? copy.open(through: fileSystem)
-            try copy.open()
-            try check(copy, "step \(step)")
-            guard fileSystem.stepCount < step else { continue }
-            #expect(step > 20)
-            return
+        let remains = Mutex<[(sizes: [String: Int], copy: TemporaryStateDirectory?)]>([])
+        let fault = StoppingFileSystem.Fault.pause { [directory] in
+            let sizes = directory.sizes
+            remains.withLock { if $0.last?.sizes != sizes { $0.append((sizes, try? directory.crashed())) } }
+        }
+        try open(through: StoppingFileSystem(fault))
+        let copies = remains.withLock { $0.map { $0.copy } }
+        #expect(copies.count > 10)
+        for (step, copy) in (copies + [directory]).enumerated() {
+            let node = Survivor(directory: try #require(copy))
+            try node.open()
+            try check(node, "step \(step)")
         }
     }
 }

@@ -151,7 +151,7 @@ final class TemporaryStateDirectory: Sendable {
 
     struct NeverQuiet: Error {}
 
-    private var sizes: [String: Int] {
+    var sizes: [String: Int] {
         var sizes: [String: Int] = [:]
         for name in FileManager.default.subpaths(atPath: path) ?? [] {
             sizes[name] = (try? FileManager.default.attributesOfItem(atPath: "\(path)/\(name)"))?[.size] as? Int
