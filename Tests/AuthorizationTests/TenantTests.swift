@@ -24,6 +24,18 @@ struct TenantTests {
         #expect(S3Identity.anonymous.tenant(bucket: "no\nname").label == "bucket:*")
     }
 
+    @Test("Only requests that should all take equally long are timed")
+    func timed() {
+        func work(_ operation: S3Operation, read: ReadOptions = .linearizable, byteCount: UInt64 = 0) -> TimedWork? {
+            let origin = RequestOrigin(address: nil, isSecure: false)
+            var request = ClientRequest(operation, bucket: "photos", key: [], by: .anonymous, from: origin, nowMilliseconds: 0)
+            request.read = read
+            return request.timedWork(byteCount: byteCount)
+        }
+        #expect([work(.getObject), work(.getObject, read: .eventual), work(.listObjectsV2)] == [.read, nil, nil])
+        #expect([work(.putObject), work(.putObject, byteCount: 1 << 20)] == [.write, nil])
+    }
+
     @Test("An overloaded replica does not blame the quorum")
     func overloaded() {
         let error = S3Error(EngineError.overloaded)

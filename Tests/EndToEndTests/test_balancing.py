@@ -1,21 +1,19 @@
 """docs/operations/balance.md: readiness, draining, slow leaders and tenants, behind an HAProxy set up as the page says."""
 
-import collections
-import concurrent.futures
 import contextlib
+import http.client
+import itertools
 import json
 import re
 import signal
-import threading
 
 import grpc
 import pytest
-
 from support.balancing import HAProxy, add_s3_settings, drain_settings, ports_of, slow_disk
 from support.cluster import wait_until
 from support.light import LightClient
 from support.load import Load
-from support.rpc import Store
+from support.rpc import Store, messages
 from support.server import USERS, write_configuration
 
 SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
@@ -116,6 +114,25 @@ def test_a_node_without_a_leader_is_ready_for_eventual_reads_once_it_has_a_state
     assert node.admin("/health/ready?reads=eventual", timeout=30)[0] == 200
 
 
+def test_a_node_that_falls_behind_is_not_ready_until_it_catches_up(own_sites, disk):
+    cluster = own_sites({"east": 1}).start()
+    late = cluster.applicant()
+    late.environment = disk.environment
+    cluster.wait_until_ready(nodes=[cluster.admitted(late.start())])
+    client = cluster.node(1).client()
+    assert client.request("PUT", "/behind").status == 200
+
+    def is_behind():
+        assert client.request("PUT", "/behind/key").status == 200
+        return "ms behind" in late.admin("/health/ready", timeout=30)[1]
+
+    disk.slow_down(3000)
+    wait_until(is_behind, 60, "the lag")
+    disk.slow_down(0)
+    assert late.admin("/health/ready?reads=eventual", timeout=30)[0] == 200
+    cluster.wait_until_ready()
+
+
 def test_a_leader_with_a_slow_disk_steps_aside_once(own_sites, haproxy, disk):
     cluster = own_sites()
     slow = cluster.node(1)
@@ -138,74 +155,100 @@ def test_a_leader_with_a_slow_disk_steps_aside_once(own_sites, haproxy, disk):
     assert sum("leadership" in decision["text"] for decision in status["decisions"]) == 1, status
 
 
-def s3_writer(server, proxy, user):
-    client = LightClient(proxy.port, "127.0.0.1", *USERS[user], timeout=60)
+class Writers:
+    """Sends a tenant's writes in bursts, which puts them in flight together however slow the machine is."""
 
-    def write(key):
-        reply = client.request("PUT", f"/{user}/{key}", body=b"x")
-        if reply.status != 200:
-            assert (reply.status, reply.code, reply.headers.get("retry-after")) == (503, "SlowDown", "1"), reply
-            assert b"exceed your share" in reply.body
-        return reply.status == 200
+    def __init__(self, node, port, user, count):
+        self.user, self.count, self.numbers, self.refused = user, count, itertools.count(), []
+        self.client = LightClient(port, "127.0.0.1", *USERS[user])
+        assert self.client.request("PUT", f"/{user}").status == 200
+        self.connections = self.connect(node, port)
 
-    return write
-
-
-def grpc_writer(server, proxy, user):
-    store = Store(server.grpc_address, user)
-
-    def write(key):
-        try:
-            store.PutObject(object={"bucket": user, "key": key}, data=b"x")
-        except grpc.RpcError as error:
-            if error.code() != grpc.StatusCode.UNAVAILABLE or "exceed your share" not in error.details():
-                raise
-            return False
-        return True
-
-    return write
+    @contextlib.contextmanager
+    def burst(self):
+        keys = [str(next(self.numbers)) for _ in range(self.count)]
+        calls = list(map(self.send, itertools.cycle(self.connections), keys))
+        yield
+        self.refused += [key for key, call in zip(keys, calls, strict=True) if self.is_refused(call)]
 
 
-def gate_metric(server, name):
-    return float(re.search(rf"(?m)^\w+_gate_{name} (\S+)", server.admin("/metrics")[1])[1])
+class S3Writers(Writers):
+    def connect(self, node, port):
+        return [http.client.HTTPConnection("127.0.0.1", port, timeout=60) for _ in range(self.count)]
+
+    def send(self, connection, key):
+        fields = {"host": f"127.0.0.1:{connection.port}"}
+        self.client.sign("PUT", f"/{self.user}/{key}", "", b"", fields)
+        connection.request("PUT", f"/{self.user}/{key}", headers=fields)
+        return connection
+
+    def is_refused(self, connection):
+        response = connection.getresponse()
+        body = response.read()
+        if response.status != 200:
+            assert (response.status, response.getheader("retry-after")) == (503, "1"), body
+            assert b"<Code>SlowDown<" in body and b"exceed your share" in body
+        return response.status != 200
 
 
-@pytest.mark.parametrize("writer", [s3_writer, grpc_writer])
-def test_a_flood_is_throttled_only_beside_another_tenant_which_is_never_refused(own_server, haproxy, disk, writer):
-    # So short that some requests of the flood are admitted after waiting, and others are refused.
-    write_configuration(own_server.configuration, "  limits:\n    overload_wait_ms: 50\n")
-    own_server.environment = {**disk.environment, "RUSTFS_GRPC_ADDRESS": "127.0.0.1:0"}
-    server = own_server.start()
-    proxy = haproxy([(server.address[1], server.admin_url.rpartition(":")[2])])
-    alice, bob = (LightClient(proxy.port, "127.0.0.1", *USERS[user]) for user in ("alice", "bob"))
-    stored, refused, stop, clients = collections.defaultdict(list), collections.defaultdict(list), threading.Event(), []
+class GRPCWriters(Writers):
+    def connect(self, node, port):
+        store = Store(node.grpc_address, self.user)
+        self.metadata = store.metadata
+        return [store.channel]
 
-    def keep_writing(make, user, number):
-        write, turn = make(server, proxy, user), 0
-        while not stop.is_set():
-            turn += 1
-            key = f"{number}-{turn}"
-            (stored if write(key) else refused)[user].append(key)
+    def send(self, channel, key):
+        request = messages.PutObjectRequest(object={"bucket": self.user, "key": key}).SerializeToString()
+        return channel.unary_unary("/rustfs.metadata.v1.Metadata/PutObject").future(request, metadata=self.metadata, timeout=60)
 
-    def wait_for(condition, what):
-        wait_until(lambda: [client.result() for client in clients if client.done()] or condition(), 60, what)
+    def is_refused(self, call):
+        if call.exception():
+            assert call.code() == grpc.StatusCode.UNAVAILABLE and "exceed your share" in call.details(), call
+        return call.code() != grpc.StatusCode.OK
 
-    assert alice.request("PUT", "/alice").status == 200
-    with concurrent.futures.ThreadPoolExecutor(100) as pool:
-        try:
-            clients += [pool.submit(keep_writing, writer, "alice", number) for number in range(96)]
-            wait_for(lambda: len(stored["alice"]) > 500, "the flood")
-            disk.slow_down()
-            wait_for(lambda: gate_metric(server, "utilization") > 1.5, "overload")
-            assert refused["alice"] == []
 
-            assert bob.request("PUT", "/bob").status == 200
-            clients += [pool.submit(keep_writing, s3_writer, "bob", number) for number in range(4)]
-            wait_for(lambda: refused["alice"] and len(stored["bob"]) >= 20, "a throttled flood beside a served tenant")
-        finally:
-            stop.set()
-    for client in clients:
-        client.result()
-    assert refused["bob"] == []
-    assert alice.request("HEAD", f"/alice/{refused['alice'][0]}").status == 404
-    assert gate_metric(server, "throttled_requests_total") == len(refused["alice"])
+def gate_metric(node, name):
+    return float(re.search(rf"(?m)^\w+_gate_{name} (\S+)", node.admin("/metrics", timeout=30)[1])[1])
+
+
+def overload(disk, tenants, until):
+    """The gate gets used to a disk that stays slow, so this one keeps changing."""
+    delays = itertools.cycle([0] * 4 + [100] * 3 + [250] * 3)
+
+    def attempt():
+        disk.slow_down(next(delays))
+        with contextlib.ExitStack() as bursts:
+            for tenant in tenants:
+                bursts.enter_context(tenant.burst())
+        return until()
+
+    wait_until(attempt, 120, "the effect of overload")
+
+
+@pytest.mark.parametrize("writers", [S3Writers, GRPCWriters])
+@pytest.mark.parametrize("wait_ms", [0, 60_000])
+def test_a_flood_is_held_back_only_beside_another_tenant_which_is_never_refused(own_sites, haproxy, disk, writers, wait_ms):
+    cluster = own_sites({"east": 1})
+    node = cluster.node(1)
+    node.environment = disk.environment
+    users = [
+        {"access_key": USERS[name][0], "secret_key": USERS[name][1], "canonical_id": name, "display_name": name}
+        for name in ("alice", "bob")
+    ]
+    add_s3_settings(cluster, f"  users: {json.dumps(users)}\n  limits:\n    overload_wait_ms: {wait_ms}\n")
+    proxy = haproxy(ports_of(cluster.start()))
+    cluster.run("tenant", "set", "--user", "bob", "--weight", 1000)
+
+    alice = writers(node, proxy.port, "alice", 100)
+    overload(disk, [alice], until=lambda: gate_metric(node, "limit") < alice.count)
+    assert alice.refused == [] and gate_metric(node, "delayed_requests_total") == 0
+
+    # Only his weight gives him a share of this many.
+    bob = S3Writers(node, proxy.port, "bob", 30)
+    overload(disk, [alice, bob], until=lambda: alice.refused or gate_metric(node, "delayed_requests_total"))
+    assert bob.refused == []
+    assert bool(alice.refused) == (wait_ms == 0)
+    assert gate_metric(node, "throttled_requests_total") == len(alice.refused)
+    assert all(alice.client.request("HEAD", f"/alice/{key}").status == 404 for key in alice.refused)
+    for connection in alice.connections + bob.connections:
+        connection.close()

@@ -15,6 +15,9 @@ private struct Model {
     var gate = FairGate<Request>()
     var now: UInt64 = 10_000
     var rate = 5
+    var work = TimedWork.write
+    /// The node works only in every so many milliseconds.
+    var interval: UInt64 = 1
     /// What a request takes on an idle node.
     var latency: UInt64 = 2
     var idle: [Tenant] = []
@@ -23,6 +26,8 @@ private struct Model {
     var served: [Tenant: Int] = [:]
     var slowest: [Tenant: UInt64] = [:]
     var leastLimit = Int.max
+
+    var servedCount: Int { served.values.reduce(0, +) }
 
     init(_ clients: KeyValuePairs<Tenant, Int>) {
         for (tenant, count) in clients { idle += Array(repeating: tenant, count: count) }
@@ -33,10 +38,10 @@ private struct Model {
         for _ in 0..<milliseconds {
             now += 1
             gate.advance(to: now)
-            for _ in 0..<rate {
+            for _ in 0..<rate where now % interval == 0 {
                 guard let first = running.first, first.due <= now else { break }
                 running.removeFirst()
-                gate.leave(first.ticket, after: .write, at: now)
+                gate.leave(first.ticket, after: work, at: now)
                 let tenant = first.request.tenant
                 served[tenant, default: 0] += 1
                 slowest[tenant] = max(slowest[tenant] ?? 0, now - first.request.begin)
@@ -89,13 +94,16 @@ struct FairGateTests {
         #expect(model.gate.figures.utilization == 0)
     }
 
-    @Test("Four connections beside a thousand stay fast, and the node stays busy")
-    func beside() {
+    @Test(
+        "Four connections beside a thousand stay fast, and the node stays busy",
+        arguments: [(TimedWork.write, 40), (.read, 20)])
+    func beside(work: TimedWork, milliseconds: Int) {
         var model = Model([flood: 1000, small: 4])
+        model.work = work
         model.run(milliseconds: 3000)
         model.run(milliseconds: 1000)
-        #expect(model.slowest[small, default: .max] < 50)
-        #expect(model.served.values.reduce(0, +) > 4900)
+        #expect(model.slowest[small, default: .max] < UInt64(milliseconds))
+        #expect(model.servedCount > 4900)
         #expect(model.gate.figures.throttledCounts.isEmpty)
     }
 
@@ -120,7 +128,7 @@ struct FairGateTests {
         #expect(model.gate.figures.delayedCount == 0)
     }
 
-    @Test("The limit recovers when the leader has moved far away")
+    @Test("The limit recovers when the leader has moved far away, and does not dip again if that soon repeats")
     func farther() {
         var model = Model([flood: 200, small: 4])
         model.run(milliseconds: 1000)
@@ -128,7 +136,61 @@ struct FairGateTests {
         model.run(milliseconds: 6000)
         model.run(milliseconds: 500)
         #expect(model.leastLimit > 204)
+        (model.latency, model.rate) = (2, 20)
+        model.run(milliseconds: 300)
+        model.latency = 80
+        model.run(milliseconds: 1000)
+        #expect(model.leastLimit > 204)
         #expect(model.gate.figures.throttledCounts.isEmpty)
+    }
+
+    @Test("A node that needs seconds for a flood refuses none of it, and does not take its backlog for usual")
+    func slowNode() {
+        var model = Model([flood: 1000])
+        (model.rate, model.interval) = (1, 3)
+        model.run(milliseconds: 5000)
+        model.idle += [small, small, small, small]
+        model.run(milliseconds: 8000)
+        model.run(milliseconds: 3000)
+        #expect(model.slowest[small, default: .max] < 500)
+        #expect(model.servedCount == 1000)
+        #expect(model.gate.figures.throttledCounts.isEmpty)
+    }
+
+    @Test("Delays that come and go, as on a busy machine, leave most of the throughput", arguments: [(300, 75), (2000, 90)])
+    func noise(milliseconds: Int, percent: Int) {
+        func servedCount(_ clients: KeyValuePairs<Tenant, Int>) -> Int {
+            var (model, count) = (Model(clients), 0)
+            for phase in 0..<12_000 / milliseconds {
+                model.latency = phase % 2 == 0 ? 2 : 80
+                model.run(milliseconds: milliseconds)
+                count += model.servedCount
+            }
+            #expect(model.gate.figures.throttledCounts.isEmpty)
+            return count
+        }
+        let (alone, together) = (servedCount([flood: 204]), servedCount([flood: 200, small: 4]))
+        #expect(together * 100 >= alone * percent)
+    }
+
+    @Test("Without overload, thousands of slow transfers start at once beside another tenant")
+    func slowTransfers() {
+        var model = Model([small: 4])
+        model.run(milliseconds: 500)
+        let tickets = (0..<3000).compactMap { _ in model.gate.enter(flood, byteCount: .max, at: model.now) }
+        #expect(tickets.count == 3000)
+        model.run(milliseconds: 2000)
+        #expect(model.leastLimit == GateSettings().limitMax)
+    }
+
+    @Test("A large upload starts when its wait is over")
+    func largeUpload() {
+        var gate = full().0
+        gate.wait(1, of: flood, byteCount: 1 << 20, at: 0)
+        #expect(gate.waitingCount == 1)
+        gate.advance(to: 100)
+        let admitted = gate.takeVerdicts().map { $0.ticket != nil }
+        #expect(admitted == [true])
     }
 
     @Test("On a full node a tenant gets its share, and at least eight requests", arguments: [(0, 16), (1 << 30, 8)])
@@ -183,8 +245,16 @@ struct FairGateTests {
     func driver() async {
         let gate = TenantGate(Self.tight(waitMilliseconds: 60_000))
         _ = gate.enter(small, byteCount: 0)
-        while gate.enter(flood, byteCount: 0) != nil {}
-        let ticket = await gate.ticket(for: flood, byteCount: 0, on: MultiThreadedEventLoopGroup.singleton.next())
-        #expect(ticket != nil)
+        var turns: [TenantGate.Turn] = []
+        while let turn = gate.enter(flood, byteCount: 0) { turns.append(turn) }
+        let turn = await gate.turn(for: flood, byteCount: 0, on: MultiThreadedEventLoopGroup.singleton.next())
+        #expect(turn != nil && turns.count >= 32)
+    }
+
+    @Test("A turn makes room exactly once, whether it is ended or only dropped", arguments: 0...2)
+    func dropped(endCount: Int) {
+        let gate = TenantGate()
+        if let turn = gate.enter(flood, byteCount: 0) { for _ in 0..<endCount { turn.end(after: nil) } }
+        #expect(gate.figures.load == 0)
     }
 }

@@ -40,12 +40,17 @@ package struct FairGate<Waiter: Sendable>: Sendable {
     /// A tenant keeps its share this long after its last request, so that occasional callers are protected too.
     private static var activeMilliseconds: UInt64 { 10_000 }
 
+    /// A large body is streamed, so only a part of it loads the node at a time.
+    private static var costMax: Int { 8 }
+
     private let settings: GateSettings
     private var limit: AdaptiveLimit
     private var weights: [String: Int] = [:]
     private var slots: [Slot] = []
     private var freeSlots: [Int] = []
     private var active: [Tenant: Int] = [:]
+    /// The slot that was found last. Comparing a tenant is much cheaper than hashing it.
+    private var lastSlot: Int?
     /// The slots that have a queue.
     private var queued: [Int] = []
     private var totalWeight = 0
@@ -67,7 +72,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         advance(to: time)
         let slot = findSlot(for: tenant)
         // Nobody waits while there is room, so this overtakes no one.
-        guard load.cost < limit.value || isWithinShare(slot: slot) else { return nil }
+        guard limit.hasRoom(beside: load) || isWithinShare(slot: slot) else { return nil }
         return admit(slot, cost: Self.cost(of: byteCount))
     }
 
@@ -77,11 +82,12 @@ package struct FairGate<Waiter: Sendable>: Sendable {
             return verdicts.append(Verdict(waiter: waiter, ticket: ticket))
         }
         let slot = findSlot(for: tenant)
+        let waiting = Waiting(waiter: waiter, cost: Self.cost(of: byteCount), since: now)
         guard settings.waitMilliseconds > 0, slots[slot].queue.count < settings.waitingCountMax else {
-            return refuse(waiter, of: slots[slot].tenant)
+            return endWait(of: waiting, in: slot)
         }
         if slots[slot].queue.isEmpty { queued.append(slot) }
-        slots[slot].queue.append(Waiting(waiter: waiter, cost: Self.cost(of: byteCount), since: now))
+        slots[slot].queue.append(waiting)
         waitingCount += 1
         delayedCount += 1
     }
@@ -113,10 +119,12 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         admitWaiting()
         for slot in queued {
             while let first = slots[slot].queue.first, now - first.since >= settings.waitMilliseconds {
-                refuse(dequeue(slot).waiter, of: slots[slot].tenant)
+                endWait(of: dequeue(slot), in: slot)
             }
         }
     }
+
+    var hasVerdicts: Bool { !verdicts.isEmpty }
 
     /// Any other mutating call may have produced some.
     package mutating func takeVerdicts() -> [Verdict] { exchange(&verdicts, with: []) }
@@ -142,8 +150,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         return figures
     }
 
-    /// A large body is streamed, so only a part of it loads the node at a time.
-    private static func cost(of byteCount: UInt64) -> Int { 1 + Int(min(byteCount / (64 << 10), 7)) }
+    private static func cost(of byteCount: UInt64) -> Int { min(1 + Int(byteCount / (64 << 10)), costMax) }
 
     private func weight(of tenant: Tenant) -> Int { max(1, weights[tenant.label] ?? settings.defaultWeight) }
 
@@ -154,7 +161,8 @@ package struct FairGate<Waiter: Sendable>: Sendable {
     }
 
     private mutating func findSlot(for tenant: Tenant) -> Int {
-        if let slot = active[tenant] {
+        if lastSlot.map({ slots[$0].tenant != tenant }) ?? true { lastSlot = active[tenant] }
+        if let slot = lastSlot {
             slots[slot].lastSeen = now
             return slot
         }
@@ -186,7 +194,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
 
     /// Room that its owners do not use goes to the tenant with the least load for its weight.
     private var nextInTurn: Int? {
-        guard load.cost < limit.value else { return queued.first { isWithinShare(slot: $0) } }
+        guard limit.hasRoom(beside: load) else { return queued.first { isWithinShare(slot: $0) } }
         return queued.min { slots[$0].load.cost * slots[$1].weight < slots[$1].load.cost * slots[$0].weight }
     }
 
@@ -194,6 +202,13 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         if slots[slot].queue.count == 1 { queued.removeAll { $0 == slot } }
         waitingCount -= 1
         return slots[slot].queue.removeFirst()
+    }
+
+    /// A large upload is never refused. Its cost is only a guess, and a client that is still sending may see just a broken connection.
+    private mutating func endWait(of waiting: Waiting, in slot: Int) {
+        guard waiting.cost == Self.costMax else { return refuse(waiting.waiter, of: slots[slot].tenant) }
+        let ticket = admit(slot, cost: waiting.cost)
+        verdicts.append(Verdict(waiter: waiting.waiter, ticket: ticket))
     }
 
     private mutating func refuse(_ waiter: Waiter, of tenant: Tenant) {
@@ -204,7 +219,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
 
     /// Forgets old requests and idle tenants. No ticket that still counts refers to a freed slot.
     private mutating func expire(keepingFresh: Bool) {
-        load = GateLoad()
+        (load, lastSlot) = (GateLoad(), nil)
         for slot in active.values.sorted() {
             let kept = keepingFresh ? slots[slot].fresh : GateLoad()
             slots[slot].load = kept

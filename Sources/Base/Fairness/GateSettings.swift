@@ -1,9 +1,9 @@
 /// The bounds and times of a `FairGate`. Load is counted in small requests.
 package struct GateSettings: Sendable {
-    /// The node is overloaded while requests take this much longer than usual. Positive.
+    /// The node is overloaded while writes take this much longer than usual, or reads half as much. Positive.
     package var delayMilliseconds: UInt64 = 25
-    /// A request beyond its tenant's share is refused after waiting this long.
-    package var waitMilliseconds: UInt64 = 2000
+    /// A request beyond its tenant's share is refused after waiting this long. By default it would wait as long for a quorum.
+    package var waitMilliseconds: UInt64 = 10_000
     /// Enough to keep group commits efficient.
     package var limitMin = 32
     /// Half of the writes that a replica lets wait, so that a tenant within its share finds room there too.

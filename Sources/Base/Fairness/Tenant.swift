@@ -24,6 +24,6 @@ package struct Tenant: Sendable, Hashable {
     /// Stands for all tenants of its kind that a full table has no room for.
     var overflow: Tenant { Tenant(kind, "*") }
 
-    /// Every request pays for this, and the name is nearly always enough.
+    /// Many requests pay for this, and the name is nearly always enough.
     package func hash(into hasher: inout Hasher) { hasher.combine(name) }
 }

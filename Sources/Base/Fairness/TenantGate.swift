@@ -3,9 +3,30 @@ import Synchronization
 
 /// Runs one `FairGate` for all interfaces of a node. Any thread may call it.
 package final class TenantGate: Sendable {
+    /// An admitted request. Dropping it ends it too, because the servers drop the replies to clients that have left. Otherwise a
+    /// queue of abandoned requests would move so slowly that all clients behind them gave up as well.
+    package final class Turn: Sendable {
+        private let gate: TenantGate
+        private let ticket: GateTicket
+        private let hasEnded = Atomic(false)
+
+        fileprivate init(_ gate: TenantGate, _ ticket: GateTicket) {
+            self.gate = gate
+            self.ticket = ticket
+        }
+
+        deinit { end(after: nil) }
+
+        /// - Parameter work: nil: the request's duration says nothing about the load.
+        package func end(after work: TimedWork?) {
+            if hasEnded.exchange(true, ordering: .relaxed) { return }
+            gate.update { [ticket] state, now in state.gate.leave(ticket, after: work, at: now) }
+        }
+    }
+
     private struct Waiter: Sendable {
         let eventLoop: any EventLoop
-        let resume: @Sendable (GateTicket?) -> Void
+        let resume: @Sendable (Turn?) -> Void
     }
 
     private struct State: Sendable {
@@ -18,13 +39,13 @@ package final class TenantGate: Sendable {
     package init(_ settings: GateSettings = GateSettings()) { state = Mutex(State(gate: FairGate(settings))) }
 
     /// - Returns: nil: the request must `wait`.
-    package func enter(_ tenant: Tenant, byteCount: UInt64) -> GateTicket? {
-        update { state, now in state.gate.enter(tenant, byteCount: byteCount, at: now) }
+    package func enter(_ tenant: Tenant, byteCount: UInt64) -> Turn? {
+        update { state, now in state.gate.enter(tenant, byteCount: byteCount, at: now) }.map { Turn(self, $0) }
     }
 
-    /// - Parameter resume: is called once, on `eventLoop`. Without a ticket, the request is refused.
+    /// - Parameter resume: is called once, on `eventLoop`. Without a turn, the request is refused.
     package func wait(
-        _ tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop, then resume: @escaping @Sendable (GateTicket?) -> Void
+        _ tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop, then resume: @escaping @Sendable (Turn?) -> Void
     ) {
         let hadTimer = update { state, now in
             state.gate.wait(Waiter(eventLoop: eventLoop, resume: resume), of: tenant, byteCount: byteCount, at: now)
@@ -33,16 +54,13 @@ package final class TenantGate: Sendable {
         if !hadTimer { tick(on: eventLoop) }
     }
 
-    /// Enters, and waits if it must. - Returns: nil: the request is refused.
-    package func ticket(for tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop) async -> GateTicket? {
-        if let ticket = enter(tenant, byteCount: byteCount) { return ticket }
-        return await withCheckedContinuation { caller in
+    /// Enters, and waits if it must. - Returns: nil: the request is refused, or its client has left meanwhile.
+    package func turn(for tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop) async -> Turn? {
+        if let turn = enter(tenant, byteCount: byteCount) { return turn }
+        let turn: Turn? = await withCheckedContinuation { caller in
             wait(tenant, byteCount: byteCount, on: eventLoop) { caller.resume(returning: $0) }
         }
-    }
-
-    package func leave(_ ticket: GateTicket, after work: TimedWork? = nil) {
-        update { state, now in state.gate.leave(ticket, after: work, at: now) }
+        return Task.isCancelled ? nil : turn
     }
 
     /// For a request of which only the last part is timed.
@@ -76,9 +94,17 @@ package final class TenantGate: Sendable {
     @inline(__always)
     private func update<Value: Sendable>(_ body: (inout State, UInt64) -> Value) -> Value {
         let now = NIODeadline.now().uptimeNanoseconds / 1_000_000
-        let (value, verdicts) = state.withLock { state in (body(&state, now), state.gate.takeVerdicts()) }
-        // Never directly: a request that is answered at once would resume the next one, until the stack overflows.
-        for verdict in verdicts { verdict.waiter.eventLoop.execute { verdict.waiter.resume(verdict.ticket) } }
+        let (value, verdicts) = state.withLock { state in
+            (body(&state, now), state.gate.hasVerdicts ? state.gate.takeVerdicts() : nil)
+        }
+        if let verdicts { deliver(verdicts) }
         return value
+    }
+
+    /// Never directly: a request that is answered at once would resume the next one, until the stack overflows.
+    private func deliver(_ verdicts: [FairGate<Waiter>.Verdict]) {
+        for verdict in verdicts {
+            verdict.waiter.eventLoop.execute { verdict.waiter.resume(verdict.ticket.map { Turn(self, $0) }) }
+        }
     }
 }

@@ -124,7 +124,7 @@ struct S3Keys {
                 shutdownTimeoutSeconds: section.value("shutdown_timeout_seconds", .integer(0...3600), default: 20).value,
                 drainSeconds: section.value("drain_seconds", .integer(0...3600), default: 0).value,
                 overloadDelayMilliseconds: section.value("overload_delay_ms", .integer(0...60_000), default: 25).value,
-                overloadWaitMilliseconds: section.value("overload_wait_ms", .integer(0...60_000), default: 2000).value
+                overloadWaitMilliseconds: section.value("overload_wait_ms", .integer(0...60_000), default: 10_000).value
             )
         }
     }

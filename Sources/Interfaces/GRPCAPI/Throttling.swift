@@ -10,14 +10,14 @@ extension MetadataService {
     ) -> GRPCReply<Response> {
         guard let gate = authority.gate else { return decide(request, call) }
         let work = request.timedWork(byteCount: call.byteCount)
-        if let ticket = gate.enter(request.tenant, byteCount: call.byteCount) {
-            return decide(request, call).whenAnswered { gate.leave(ticket, after: $0 ? work : nil) }
+        if let turn = gate.enter(request.tenant, byteCount: call.byteCount) {
+            return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }
         }
         return .promised { [self] promise in
-            gate.wait(request.tenant, byteCount: call.byteCount, on: context.peer.eventLoop) { ticket in
+            gate.wait(request.tenant, byteCount: call.byteCount, on: context.peer.eventLoop) { turn in
                 promise.complete { [self] in
-                    guard let ticket else { return .failed(GRPCStatus(S3Error.throttled)) }
-                    return decide(request, call).whenAnswered { gate.leave(ticket, after: $0 ? work : nil) }
+                    guard let turn else { return .failed(GRPCStatus(S3Error.throttled)) }
+                    return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }
                 }
             }
         }

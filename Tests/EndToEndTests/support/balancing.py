@@ -14,11 +14,11 @@ PAGE = (ROOT / "docs/operations/balance.md").read_text()
 
 
 def slow_disk(directory):
-    """The `environment` of a node whose fsync takes 100 ms longer after `slow_down()`."""
+    """The `environment` of a node whose fsync takes longer after `slow_down(ms=100)`."""
     library, source = directory / "faults.so", ROOT / "Tests/EndToEndTests/support/faults.c"
     subprocess.run(["cc", "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
     environment = {"LD_PRELOAD": str(library), "FAULTS": str(directory)}
-    return types.SimpleNamespace(environment=environment, slow_down=lambda: (directory / "slow").write_text("100"))
+    return types.SimpleNamespace(environment=environment, slow_down=lambda ms=100: (directory / "slow").write_text(str(ms)))
 
 
 class HAProxy:

@@ -13,10 +13,10 @@ extension S3Identity {
 extension ClientRequest {
     package var tenant: Tenant { identity.tenant(bucket: bucket) }
 
-    /// Nil: its duration depends on more than the load.
+    /// Nil: its duration depends on more than the load, like a listing's. Reads that skip the leader would make the others look slow.
     package func timedWork(byteCount: UInt64) -> TimedWork? {
         switch operation {
-        case .getObject, .headObject, .listObjects, .listObjectsV2: .read
+        case .getObject, .headObject: if case .linearizable = read.consistency { .read } else { nil }
         case .putObject, .deleteObject: byteCount <= UInt64(VersionBody.inlineByteCountMax) ? .write : nil
         default: nil
         }
@@ -31,11 +31,9 @@ extension AccessAuthority {
         _ body: () async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
         guard let gate else { return try await body() }
-        guard let ticket = await gate.ticket(for: tenant, byteCount: byteCount, on: eventLoop) else { throw .throttled }
-        var completed: TimedWork?
-        defer { gate.leave(ticket, after: completed) }
+        guard let turn = await gate.turn(for: tenant, byteCount: byteCount, on: eventLoop) else { throw .throttled }
         let value = try await body()
-        completed = work
+        turn.end(after: work)
         return value
     }
 }

@@ -102,8 +102,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             if let gate = authority.gate {
                 let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
                 call.work = admitted.request.facts.timedWork(byteCount: byteCount)
-                call.ticket = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
-                if case nil = call.ticket { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
+                call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
+                if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
             }
             return try reply(to: consume admitted, call)
         } catch {
@@ -130,11 +130,11 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     @inline(never)
     private func wait(at gate: TenantGate, with admitted: AdmittedRequest, byteCount: UInt64, _ call: S3Call) -> HTTPReply {
         .promised(holding: admitted.request.heldByteCount) { [self] promise in
-            gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { ticket in
+            gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { turn in
                 promise.complete { [self] in
-                    guard let ticket else { return .now(response(.failure(.throttled), call)) }
+                    guard let turn else { return .now(response(.failure(.throttled), call)) }
                     var resumed = call
-                    resumed.ticket = ticket
+                    resumed.turn = turn
                     do throws(S3Error) { return try reply(to: admitted, resumed) } catch {
                         return .now(response(.failure(error), resumed))
                     }
@@ -265,7 +265,6 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     /// The last step of every request of S3: it is counted here.
     private func response(_ answered: consuming Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
         var response = self.response(to: call, answered)
-        if let ticket = call.ticket { authority.gate?.leave(ticket, after: call.timedWork(answeredBy: response)) }
         if !call.crossOriginHeaders.isEmpty { response.headers.add(contentsOf: call.crossOriginHeaders) }
         return response
     }
@@ -273,7 +272,13 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func response(to call: S3Call, _ answered: consuming Result<HTTPResponse, S3Error>) -> HTTPResponse {
         switch consume answered {
         case .success(var response):
-            if case .streamed = response.body { logFailures(ofBodyOf: &response, requestID: call.requestID) }
+            // Ranges and large bodies may have waited for an outside store.
+            var isTimed = if case .partialContent = response.status { false } else { true }
+            if case .streamed = response.body {
+                logFailures(ofBodyOf: &response, requestID: call.requestID)
+                isTimed = false
+            }
+            call.endTurn(isTimed: isTimed)
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(call.routed?.metricsName, status: response.status, error: nil, since: call.begin)
             if let operation = call.routed?.operation, operation.has(.changesAccess) {
@@ -281,6 +286,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             }
             return response
         case .failure(let error):
+            call.endTurn(isTimed: error.status.code == 404)
             metrics.record(call.routed?.metricsName, status: error.httpStatus, error: error.code, since: call.begin)
             authority.audit.write(error, call.request, requestID: call.requestID)
             var response = errorResponse(error, call.request, requestID: call.requestID)
@@ -404,20 +410,14 @@ private struct S3Call: Sendable {
     var isNewest = false
     /// What a browser is told of its page's right to see the answer.
     var crossOriginHeaders = HTTPResponseHeaders()
-    /// Returned when the response's head is ready, so a slow download holds none.
-    var ticket: GateTicket?
+    /// Ends when the response's head is ready, so a slow download holds none.
+    var turn: TenantGate.Turn?
     var work: TimedWork?
 
     var hasWholeBody: Bool { if case .collected = request.body { true } else { false } }
 
-    /// Failures, ranges and large bodies may have waited for a quorum or an outside store.
-    func timedWork(answeredBy response: HTTPResponse) -> TimedWork? {
-        if case .streamed = response.body { return nil }
-        switch response.status {
-        case .ok, .noContent, .notModified, .notFound: return hasWholeBody ? work : nil
-        default: return nil
-        }
-    }
+    /// A write with a streamed body is timed from the body's end instead.
+    func endTurn(isTimed: Bool) { turn?.end(after: isTimed && (work == .read || hasWholeBody) ? work : nil) }
 }
 
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.
