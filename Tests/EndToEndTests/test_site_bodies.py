@@ -177,13 +177,20 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
         file_of(node, half).unlink()
         path = file_of(node, new)
         path.unlink()
+    damaged = file_of(west[0], halves[1])
+    flip_block(damaged, 1)
     assert "report" in promote(cluster, west)
 
     def wait_for_lost(count):
         wait_until(lambda: all(status(node).get("lost", 0) == count for node in west), 60, lambda: f"{count} lost bodies")
 
-    wait_for_same_bodies(west, 3)
+    # The second survivor cannot copy the damaged body. The cluster serves, and recovers the other half, all the same.
     wait_for_lost(1)
+    cluster.wait_until_ready(nodes=west)
+    assert get(west[0], "/files/0").body == halves[0]
+    store(west[1], "meanwhile", 4)
+    shutil.move(file_of(east, halves[1]), damaged)
+    wait_for_same_bodies(west, 4)
     wait_until(lambda: len(cluster.voters(west[0])) == 2, 60, lambda: "both survivors to vote")
     assert version in cluster.run("site", "lost", node=west[1])
     for node in west:
@@ -205,7 +212,12 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
         code, answer = ask(node, "DELETE", f"/metadata/nodes/{west[1].number}")
         assert code == 409
         assert "marked as lost" in str(answer)
+    west[1].kill()
+    code, answer = ask(west[0], "DELETE", f"/metadata/nodes/{west[1].number}")
+    assert code == 409
+    assert "keep its mx_path" in str(answer)
+    cluster.wait_until_ready(nodes=[west[0], west[1].start()])
     flip_block(path, 1)
     wait_for_lost(0)
-    wait_for_same_bodies(west, 5)
+    wait_for_same_bodies(west, 6)
     assert get(west[0], "/files/report", query=f"versionId={version}").body == new

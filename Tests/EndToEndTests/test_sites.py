@@ -213,6 +213,8 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
     wait_for_voters(cluster, [first.start()])
     assert [request(first, "GET", f"/docs/{key}").body for key in ("kept", "after")] == [b"kept", b"after"]
     assert cluster.join(via=first).number > 10_000
+    reader.kill()
+    refused(rejoin(cluster, reader, first), "a reader does not rejoin")
 
 
 def test_two_sites_that_were_promoted_in_isolation_report_each_other(own_sites):
@@ -312,6 +314,7 @@ def test_a_promotion_continues_after_crashes_and_without_a_dead_survivor(own_sit
     refused(promote(living, f"{living.number},{dead.number}", "--accept-loss"), "with the survivors 2,3,4")
     dead.kill()
     crash_and_start(founder)
+    succeeds(promote(living, f"{founder.number},{living.number}", "--accept-loss"))
     wait_for_voters(cluster, [founder, living])
     succeeds(promote(living, "2,3,4", "--accept-loss"))
     put(living, "/docs/after", b"after")
@@ -323,23 +326,34 @@ def test_a_promotion_continues_after_crashes_and_without_a_dead_survivor(own_sit
 def test_survivors_take_their_metadata_back_if_the_founder_dies_before_they_have_its_state(own_sites):
     cluster, founder, others = interrupted_promotion(own_sites)
     crash_and_start(founder)
-    for node in others:
-        wait_for_standing(node, FOLLOWING)
+
+    def have_followed():
+        ask(founder, "POST", "/sites/promote", {"survivors": [2, 3, 4], "accept_loss": True})
+        return all(standing(node) == FOLLOWING for node in others)
+
+    wait_until(have_followed, 60, founder.log)
     founder.kill()
     for node in others:
         crash_and_start(node)
         assert node.status()["applied_index"] == 0
-    promote_when_possible(others[0], ",".join(str(node.number) for node in others))
-    wait_for_voters(cluster, others)
-    assert request(others[1], "GET", "/docs/kept").body == b"kept"
+    sole, follower = others
+    follower.kill()
+    promote_when_possible(sole, str(sole.number))
+    assert request(sole, "GET", "/docs/kept").body == b"kept"
 
-    # The founder that was left out boots again.
-    expect_no_service(founder.start())
-    refused(promote(founder, str(founder.number), "--accept-loss"), "have gone on without")
-    founder.kill()
-    cluster.token(site="west", node=others[0]).rename(cluster.directory / "east.token")
-    assert "Lost changes: 0," in succeeds(rejoin(cluster, founder, others[0]))
-    cluster.wait_until_ready(nodes=[founder.start()])
+    # The two that were left out boot again, at first without hearing of the cluster that has won.
+    sole.kill()
+    for node in (founder, follower):
+        node.start()
+    wait_until(lambda: (follower.status() or {}).get("applied_index"), 60, follower.log)
+    expect_no_service(founder)
+    cluster.wait_until_ready(nodes=[sole.start()])
+    cluster.token(site="west", node=sole).rename(cluster.directory / "east.token")
+    for node in (founder, follower):
+        wait_for_standing(node, SUPERSEDED)
+        node.kill()
+        assert "Lost changes: 0," in succeeds(rejoin(cluster, node, sole))
+        cluster.wait_until_ready(nodes=[node.start()])
 
 
 def test_a_founder_whose_followers_have_died_is_promoted_alone(own_sites):
@@ -370,7 +384,12 @@ def test_a_promotion_that_is_given_up_leaves_the_old_cluster_alone(own_sites):
         cluster.wait_until_ready(nodes=[thawed])
         crash_and_start(founder)
         refused(command.result(), "has a leader again")
+
+    # A later outage does not resume the promotion.
+    for node in (old, thawed):
+        node.kill()
     expect_no_service(founder)
+    cluster.wait_until_ready(nodes=[old.start(), thawed.start()])
     assert [standing(node) for node in (old, thawed, forgotten)] == [ORDINARY, ORDINARY, FROZEN]
     put(thawed, "/docs/after")
 

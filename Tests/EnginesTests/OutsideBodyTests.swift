@@ -64,6 +64,11 @@ struct OutsideBodyTests {
             for other in ["a", "cd"] { #expect(await engine.outside.notice(about: other) == nil) }
             #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: nil)))
             #expect(await engine.outside.notice(about: "ab") == nil)
+            for old in ["cd", "ab"] {
+                #expect(await engine.outside.post(SuccessionNotice(predecessor: old, successor: "ef", forkIndex: 12)))
+            }
+            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "gh", forkIndex: 12)))
+            #expect(await engine.outside.notice(about: "ab")?.successor == "gh")
         }
     }
 

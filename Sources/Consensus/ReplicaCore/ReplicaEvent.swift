@@ -86,6 +86,8 @@ package enum ReplicaEvent: Sendable {
     case stop
     /// The same for a promotion. It also changes the reason of a replica that is frozen.
     case halt(StopReason)
+    /// The operator's command lets a tentative founder give the first vote, if a survivor is ready for it right now.
+    case confirmPromotion
 }
 
 /// A write of a client of this node.

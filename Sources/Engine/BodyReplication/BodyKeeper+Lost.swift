@@ -39,14 +39,13 @@ extension BodyKeeper {
         return false
     }
 
-    /// False for a node that does not answer, or no dead node could be replaced while a body is lost.
-    package func hasLostBodies(on node: NodeID) async -> Bool {
+    /// Nil: some bodies are marked, and the node does not answer.
+    package func hasLostBodies(on node: NodeID) async -> Bool? {
         guard await exchange.members().members.contains(node) else { return false }
-        var hasSome = false
+        var hasSome: Bool? = false
         await forEachLostPage { page in
-            guard let present = await exchange.files(page.map(\.id), on: node) else { return false }
-            hasSome = present.contains(true)
-            return !hasSome
+            hasSome = await exchange.files(page.map(\.id), on: node)?.contains(true)
+            return hasSome == false
         }
         return hasSome
     }

@@ -148,6 +148,15 @@ struct PromotionTests {
         #expect(reinstated.reaction(to: [succession(members(5), to: 99)], start: 1) == .superseded(by: ClusterID(99)))
         #expect(promoted(4, by: made).isRival(of: reinstated))
         #expect(try judge(ids(1), reinstated, promoted(4, by: made)).step == .freeze(ids(1)))
+
+        var heir = promoted(4, by: succession(members(4), to: 99))
+        heir.successions += heir.successions
+        heir.successions[1].predecessor = made.successor
+        #expect(reinstated.reaction(to: heir.notices, start: 1) == nil && heir.isRival(of: reinstated))
+        #expect(try judge(ids(1), reinstated, heir).step == .freeze(ids(1)))
+        var rejoined = promoted(1, by: made)
+        rejoined.ignored = reinstated.ignored
+        #expect(rejoined.reaction(to: heir.notices, start: 1) == .superseded(by: ClusterID(99)))
     }
 
     @Test("A tentative founder supersedes nobody, and is followed only by those who still count on it")
@@ -169,11 +178,45 @@ struct PromotionTests {
     func secondSurvivor() throws {
         let made = succession(members(4, 5, 6))
         let (founder, pledged) = (tentative(4, by: made), frozen(5, with: made.survivors))
-        #expect(try judge(ids(4, 5), founder, pledged).step == .wait(made))
-        #expect(try judge(ids(4, 5), founder, tentative(5, by: made), oldLeader).step == .wait(made))
+        #expect(try judge(ids(4, 5), founder, pledged).step == .follow(ids(5), made))
         #expect(throws: PromotionRefusal.leaderReturned(NodeID(1))) { try judge(ids(4, 5), pledged, founder, oldLeader) }
         #expect(throws: PromotionRefusal.abandoned(NodeID(4))) { try judge(ids(4, 5), founder, report(5)) }
         #expect(try judge(ids(5, 6), frozen(5, with: members(5, 6)), frozen(6, with: members(5, 6)), founder).step == .found)
+    }
+
+    @Test("The command confirms a promotion only after it has seen that no other cluster works")
+    func confirmation() throws {
+        let made = succession(members(4, 5, 6))
+        let (founder, follower) = (tentative(4, by: made), tentative(6, by: made))
+        #expect(try judge(ids(4, 6), follower, founder).step == .confirm(made))
+        let cases: [([MemberReport], PromotionRefusal)] = [
+            ([oldLeader], .leaderReturned(NodeID(1))), ([report(1), report(2)], .quorumAnswers(ids(1, 2))),
+            ([promoted(5, by: succession(members(5), to: 99))], .abandoned(NodeID(4))),
+        ]
+        for (others, refusal) in cases {
+            #expect(throws: refusal) { try Promotion(survivors: ids(4, 6), own: founder, others: [follower] + others) }
+        }
+        let empty = report(6) { report in
+            (report.cluster, report.applied) = (made.successor, .zero)
+            report.standing = .following(Standing.Departure(made, end: end(2, 10), start: 1))
+        }
+        #expect(try judge(ids(4, 6), empty, founder).step == .wait(made))
+        #expect(try judge(ids(4, 6), follower, promoted(4, by: made), oldLeader).step == .wait(made))
+        // The founder has died after handing out its state.
+        #expect(try judge(ids(5, 6), frozen(5, with: made.survivors), follower).step == .follow(ids(5), made))
+    }
+
+    @Test("A tentative node yields to another promotion of its predecessor, and to no other")
+    func overtaken() {
+        let (made, other) = (succession(members(4, 5, 6)), succession(members(5), to: 99))
+        var (node, earlier) = (tentative(6, by: made), succession(members(1), to: 77))
+        earlier.predecessor = ClusterID(66)
+        #expect(node.reaction(to: [other], start: 1) == .superseded(by: ClusterID(99)))
+        #expect(node.reaction(to: [earlier, made], start: 1) == nil)
+        node.isChangingMembers = true
+        #expect(node.reaction(to: [other], start: 1) == nil)
+        (node.isChangingMembers, node.ignored) = (false, [ClusterID(99)])
+        #expect(node.reaction(to: [other], start: 1) == nil)
     }
 
     @Test("A founder goes on alone only if no other survivor and no old leader answers")

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A promoted cluster before its second voter")
 struct TentativeTests {
-    @Test("The founder serves nothing and reaps nobody until another survivor votes")
+    @Test("The founder serves nothing and reaps nobody until the command gives a vote, which needs no bodies")
     func waiting() throws {
         let old = try TestCluster.east()
         var plan = TestCluster.quickPlan()
@@ -36,8 +36,18 @@ struct TentativeTests {
         #expect(cluster.leadersTopology.pendingVoters == [NodeID(2), NodeID(3)])
 
         try cluster.add(TestNode(NodeID(2), incarnation: 102, configured: [], settings: settings))
+        cluster[2].handle(.bodies(BodyReport(missingCount: 1, missingByteCount: 9, index: LogIndex(.max))), at: cluster.now)
+        cluster.run(milliseconds: 3 * plan.reapAfter)
+        #expect(founder.replica?.local.isTentative == true)
+        for _ in 0..<3 {
+            founder.handle(.confirmPromotion, at: cluster.now)
+            cluster.run(milliseconds: 100)
+        }
         try cluster.run { founder.replica?.local.isTentative == false }
         #expect(cluster.leadersConfiguration.hasVoter(NodeID(2)))
         try cluster.putAndWait("late", 2, on: founder)
+        #expect(cluster.leadersConfiguration.isJoint)
+        cluster[2].handle(.bodies(.whole), at: cluster.now)
+        try cluster.run { !cluster.leadersConfiguration.isJoint }
     }
 }

@@ -40,18 +40,17 @@ extension LocalNode {
 
     /// The leader gives each survivor its vote when that has caught up, plan or no plan. This is no `MembershipOperation`, so a
     /// survivor that has died holds up nothing.
-    mutating func promoteSurvivor() {
+    mutating func promoteSurvivor(isConfirmed: Bool = false) {
         guard !topology.pendingVoters.isEmpty, !core.hasUnappliedChange, !core.configuration.isJoint else { return }
-        guard let ready = topology.pendingVoters.first(where: { isReadyToVote($0) }) else { return }
-        // A joint change ends only when a quorum of the new voters holds the bodies written since the promotion, too.
+        guard let genesis, isLeader, isConfirmed || !isTentative else { return }
+        let current = topology.pendingVoters.filter { hears($0, at: now) && hasLog($0) }
+        let whole = current.first { bodyReport(of: $0)?.missingCount(upTo: genesis.index) == 0 }
+        // The cluster is down until the first vote, so that one does not wait for bodies.
+        guard let ready = whole ?? (isTentative ? current.first : nil) else { return }
+        // A joint change ends only when a quorum of the new voters holds all bodies.
         let change = ConfigurationChange(
             [MembershipStep(.addVoter, ready)], transition: .jointImplicit, context: MemberContext([]).encoded())
-        // A refusal passes, and the next tick tries again.
+        // A refusal passes, and the next call tries again.
         _ = try? core.proposeChange(change, isForced: false)
-    }
-
-    private func isReadyToVote(_ node: NodeID) -> Bool {
-        guard let genesis, hears(node, at: now), hasLog(node) else { return false }
-        return bodyReport(of: node)?.missingCount(upTo: genesis.index) == 0
     }
 }

@@ -59,9 +59,15 @@ package struct MemberReport: Hashable, Sendable {
     /// this one's predecessor and was reinstated.
     package func isRival(of other: MemberReport) -> Bool {
         guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
-        if other.ignored.contains(cluster) { return true }
+        if other.ignores(cluster, given: successions) { return true }
         return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
             && successions.contains { other.succession(of: $0.predecessor) != nil }
+    }
+
+    /// Whether the operator has given up that cluster, or one that it descends from and this node's does not.
+    func ignores(_ other: ClusterID, given known: [Succession]) -> Bool {
+        let line = [other] + known.filter { $0.successor == other }.map(\.predecessor)
+        return line.contains { ignored.contains($0) && $0 != cluster && succession(of: $0) == nil }
     }
 
     // MARK: Steps
@@ -82,11 +88,18 @@ package struct MemberReport: Hashable, Sendable {
 
     /// What this node becomes when it gets the notices; nil: it stays as it is.
     package func reaction(to notices: [Succession], start: UInt64) -> Standing? {
-        let heeded = notices.filter { !ignored.contains($0.successor) }
+        let heeded = notices.filter { !ignores($0.successor, given: notices) }
+        // Another promotion of the same cluster has become final first. An unapplied change may be this cluster's first vote,
+        // after which the node may have acknowledged writes.
+        if isTentative, isRunning, !isChangingMembers,
+            let winner = heeded.first(where: { $0.predecessor == successions.last?.predecessor && $0.successor != cluster })
+        {
+            return .superseded(by: winner.successor)
+        }
         return heeded.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
     }
 
-    /// The same for a frozen node that has asked all members. It also joins a tentative cluster, but only that of a node which it
+    /// The same for a frozen node that is told to `follow`. It also joins a tentative cluster, but only that of a node which it
     /// has pledged to go on with, and not while the old cluster works.
     package func reaction(among others: [MemberReport], start: UInt64) -> Standing? {
         if let next = reaction(to: others.flatMap(\.notices), start: start) { return next }

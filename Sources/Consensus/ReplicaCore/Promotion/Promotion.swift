@@ -11,6 +11,10 @@ package struct Promotion: Sendable {
         case freeze([NodeID])
         /// All are frozen: the founder records its decision.
         case found
+        /// These are frozen, and must join the tentative cluster.
+        case follow([NodeID], Succession)
+        /// The old cluster is still down, so the founder may give the first vote.
+        case confirm(Succession)
         /// The decision is made, and the survivors are restarting.
         case wait(Succession)
         case done(Succession)
@@ -47,10 +51,19 @@ package struct Promotion: Sendable {
             pledge.append(member)
             reports.append(report)
         }
+        let tentative = try Self.tentativeSuccession(of: reports, among: all)
+        if let tentative, nodes.allSatisfy({ tentative.survivors.member($0) != nil }) {
+            let late = reports.filter { $0.cluster == tentative.predecessor && $0.reaction(among: reports, start: 0) != nil }
+            guard late.isEmpty else {
+                step = .follow(late.map(\.node), tentative)
+                return
+            }
+        }
         if let decided = made ?? all.compactMap({ Self.decision(of: $0, binding: own, nodes) }).first {
             guard decided.isContinued(by: nodes) else { throw .otherSurvivors(decided.survivors.map(\.node)) }
             try Self.requireProspect(of: decided, all)
-            step = .wait(decided)
+            // A node without a state does not know the old members, so it has not asked them.
+            step = tentative?.successor == decided.successor && own.hasState ? .confirm(decided) : .wait(decided)
             return
         }
         if own.givesUpWaiting(with: nodes), let begun = own.successions.last {
@@ -100,7 +113,8 @@ package struct Promotion: Sendable {
 
     private static func decision(of report: MemberReport, binding own: MemberReport, _ nodes: [NodeID]) -> Succession? {
         if case .founding(let decided) = report.standing, decided.predecessor == own.cluster { return decided }
-        guard let decided = report.succession(of: own.cluster), !own.ignored.contains(decided.successor) else { return nil }
+        guard let decided = report.succession(of: own.cluster), !own.ignores(decided.successor, given: report.successions)
+        else { return nil }
         // A founder that this survivor has given up cannot hold it back by returning.
         let wasLeftOut = !nodes.contains(report.node) && own.standing.survivors.member(report.node) == nil
         return report.isTentative && wasLeftOut && decided.survivors.member(own.node) != nil ? nil : decided
@@ -117,9 +131,21 @@ package struct Promotion: Sendable {
         guard rest.isEmpty || rest.contains(where: { $0.standing.survivors.member(made.founder) != nil }) else {
             throw .abandoned(made.founder)
         }
-        if let leader = all.filter({ $0.cluster == made.predecessor }).compactMap(\.leader).first {
-            throw .leaderReturned(leader)
-        }
+    }
+
+    /// The promotion that these survivors have begun, if it is not final. Refuses to go on if another cluster works.
+    private static func tentativeSuccession(
+        of reports: [MemberReport], among all: [MemberReport]
+    ) throws(PromotionRefusal) -> Succession? {
+        let notices = all.flatMap(\.notices)
+        guard let waiting = reports.first(where: { $0.isTentative && $0.isRunning }), let begun = waiting.successions.last,
+            !notices.contains(where: { $0.successor == begun.successor })
+        else { return nil }
+        guard waiting.reaction(to: notices, start: 0) == nil else { throw .abandoned(begun.founder) }
+        let old = all.filter { $0.cluster == begun.predecessor }
+        if let leader = old.compactMap(\.leader).first { throw .leaderReturned(leader) }
+        if let newest = old.max(by: { $0.applied < $1.applied }) { try requireOutage(old, newest.configuration) }
+        return begun
     }
 
     private static func requireOutage(_ members: [MemberReport], _ configuration: Configuration) throws(PromotionRefusal) {

@@ -15,6 +15,10 @@ package enum PromotionCall: Hashable, Sendable {
         case freeze = 2
         case found = 3
         case recall = 4
+        /// A frozen survivor joins the tentative cluster.
+        case follow = 5
+        /// The founder gives the first vote, which makes the promotion final.
+        case confirm = 6
     }
 
     static let layoutVersion: UInt8 = 1

@@ -29,7 +29,7 @@ package struct PromotionOutcome: Sendable {
         (self.stage, self.loss, excluded) = (stage, loss, promotion.excluded)
         keepsAcknowledgedWrites = promotion.keepsAcknowledgedWrites && loss?.skippedRestore == nil
         switch promotion.step {
-        case .wait(let made), .done(let made):
+        case .follow(_, let made), .confirm(let made), .wait(let made), .done(let made):
             (survivors, founder, lastIndex) = (made.survivors.map(\.node), made.founder, made.fork.index)
             cluster = made.successor
         case .recall, .freeze, .found:

@@ -134,6 +134,7 @@ package struct Replica: Sendable {
             snapshots.logSizes.restart(at: genesis.index)
         case .stop: stop(.shutdown)
         case .halt(let reason): stop(reason)
+        case .confirmPromotion: local.promoteSurvivor(isConfirmed: true)
         }
         if let detail = local.divergence { stop(.diverged(detail)) }
         settleCommands()
@@ -370,7 +371,7 @@ package struct Replica: Sendable {
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
-            .wallClock, .observed, .logSpace, .halt,
+            .wallClock, .observed, .logSpace, .halt, .confirmPromotion,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

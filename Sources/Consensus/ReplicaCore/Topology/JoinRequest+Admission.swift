@@ -31,7 +31,10 @@ extension JoinRequest {
     private func checkReturn(of node: NodeID, isMember: Bool, _ local: LocalNode) throws(CommandRefusal) {
         if cluster == local.cluster {
             guard !isMember else { return }
-            throw .because(.conflict, "node \(node) was removed from this cluster; join as a new node, with an empty directory")
+            throw .because(
+                .conflict,
+                "node \(node) was removed from this cluster; join as a new node in another directory, and keep this mx_path while `site lost` lists objects (docs/operations/lost-bodies.md says how to copy their bodies back)"
+            )
         }
         guard isMember else { return }
         let acknowledged = local.core.progress(of: node)?.match ?? .zero
@@ -70,7 +73,10 @@ extension JoinRequest {
         if let node {
             let identity = NodeIdentity(node, incarnation)
             guard former.contains(where: { $0.identity == identity }) else {
-                throw .because(.conflict, "this cluster was not promoted from the cluster of node \(node)")
+                throw .because(
+                    .conflict,
+                    "this cluster was not promoted from the cluster of node \(node); move its directories away, and join as a new node"
+                )
             }
             if let owner = local.members.member(node)?.identity, owner != identity {
                 throw .identityTaken(node, owner.incarnation)

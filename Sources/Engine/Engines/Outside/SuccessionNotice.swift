@@ -46,7 +46,14 @@ extension OutsideBodyStore {
             guard let page = try? await client.list(prefix: SuccessionNotice.prefix(about: cluster), after: nil) else {
                 continue
             }
-            notices += page.entries.compactMap { SuccessionNotice(key: $0.key) }.filter { $0.predecessor == cluster }
+            var found = page.entries.compactMap { SuccessionNotice(key: $0.key) }.filter { $0.predecessor == cluster }
+            // What was promoted from an abandoned cluster is abandoned too.
+            for abandoned in found where abandoned.forkIndex == nil {
+                let later = try? await client.list(prefix: SuccessionNotice.prefix(about: abandoned.successor), after: nil)
+                let heirs = later?.entries.compactMap { SuccessionNotice(key: $0.key)?.successor }
+                found.removeAll { $0.forkIndex != nil && heirs?.contains($0.successor) != false }
+            }
+            notices += found
         }
         let withdrawn = notices.filter { $0.forkIndex == nil }.map(\.successor)
         return notices.first { !withdrawn.contains($0.successor) }

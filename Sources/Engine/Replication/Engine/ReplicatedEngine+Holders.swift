@@ -60,9 +60,13 @@ extension ReplicatedEngine {
     package func ask(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome {
         switch command {
         case .remove(let leaver, isForced: false), .replace(let leaver, _, _), .leave(let leaver):
-            guard await keeper.hasLostBodies(on: leaver) else { break }
+            let hasSome = await keeper.hasLostBodies(on: leaver)
+            // A replacement cannot be forced, and must stay possible for a dead node.
+            guard hasSome ?? (command == .remove(leaver, isForced: false)) else { break }
             let reason =
-                "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
+                hasSome == nil
+                ? "node \(leaver) does not answer, and may have bodies that are marked as lost; start it, or keep its mx_path and force its removal (docs/operations/lost-bodies.md)"
+                : "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
             return .refused(.topology(TopologyRefusal(.conflict, reason)))
         default: break
         }

@@ -8,14 +8,13 @@ import Synchronization
 /// How the nodes of a superseded cluster learn of it: they are told, they ask a member that has turned them away, or they find a
 /// notice in an outside store.
 extension Promoter {
-    func heed(_ notices: [Succession]) async { await react { $0.reaction(to: notices, start: $1) } }
-
-    private func react(_ reaction: (MemberReport, _ start: UInt64) -> Standing?) async {
+    func heed(_ notices: [Succession]) async {
         // Most notices change nothing, and must not get in the way of a step.
-        guard let start = await onLoop({ $0.replica.local.start }), let before = await report(), reaction(before, start) != nil
+        guard let start = await onLoop({ $0.replica.local.start }), let before = await report(),
+            before.reaction(to: notices, start: start) != nil
         else { return }
         await exclusively { own in
-            if let next = reaction(own, start) { try await adopt(next) }
+            if let next = own.reaction(to: notices, start: start) { try await adopt(next) }
             return nil
         }
     }
@@ -54,7 +53,7 @@ extension Promoter {
             let rival = own.isRival(of: other) ? other.cluster : nil
             if let rival, !node.rivals.contains(rival) {
                 node.logger.critical(
-                    "Another site runs as a separate cluster, and both accept writes: keep one, and rejoin the nodes of the other",
+                    "Another site runs as a separate cluster, and both accept writes: keep one, and rejoin or replace the nodes of the other",
                     metadata: ["cluster": "\(rival)", "node": "\(other.node)"])
             }
             node.promotion.values.withLock { $0.rivals[other.node] = rival }
@@ -62,11 +61,11 @@ extension Promoter {
         await heed(reports.flatMap(\.notices))
     }
 
-    /// A tentative founder tells nobody, so the other survivors look for it.
+    /// A frozen node asks whether a promotion has become final without it.
     private func lookAround() async {
         guard let own = await report() else { return }
         let others = await survey(own.members + own.standing.survivors, .survey)
-        await react { $0.reaction(among: others, start: $1) }
+        await heed(others.flatMap(\.notices))
     }
 
     /// Runs until it is cancelled. The stores may be all that two sites can both reach.
@@ -81,7 +80,8 @@ extension Promoter {
                     SuccessionNotice(
                         predecessor: "\($0.predecessor)", successor: "\(cluster)", forkIndex: $0.fork.index.rawValue)
                 } + own.ignored.map { SuccessionNotice(predecessor: "\(cluster)", successor: "\($0)", forkIndex: nil) }
-            for notice in due where !posted.contains(notice) {
+            // The newest first, so that a reader of an older one can tell whether it comes from a cluster that it has abandoned.
+            for notice in due.reversed() where !posted.contains(notice) {
                 if await engine.outside.post(notice) { posted.insert(notice) }
             }
             guard let notice = await engine.outside.notice(about: "\(cluster)"), let successor = UInt64(notice.successor),

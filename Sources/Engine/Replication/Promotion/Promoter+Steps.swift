@@ -46,7 +46,7 @@ extension Promoter {
         _ step: PromotionCall.Step, of cluster: ClusterID, _ survivors: [Member], keeping last: LogIndex, _ own: MemberReport
     ) async throws -> PromotionAnswer? {
         let nodes = survivors.map(\.node)
-        guard own.mayTakeStep(with: nodes), await node.reasonOfStop() != .reopening else { return .busy }
+        guard step == .confirm || own.mayTakeStep(with: nodes), await node.reasonOfStop() != .reopening else { return .busy }
         switch (step, own.standing) {
         case (.rehearse, _): return .loss(try await rehearse(nodes, own))
         case (.freeze, .frozen(_, let end)): try await record(.frozen(survivors: survivors, end: end))
@@ -66,6 +66,16 @@ extension Promoter {
             await halt(.reopening)
             guard await report()?.hasState == false else { return .busy }
             try await record(.returning(departure, survivors: survivors))
+        case (.follow, _):
+            guard let start = await onLoop({ $0.replica.local.start }),
+                let next = own.reaction(among: await survey(own.members + survivors, .survey), start: start)
+            else { return .busy }
+            try await record(next)
+        case (.confirm, _):
+            _ = await onLoop { node in
+                node.handle(.confirmPromotion)
+                node.act()
+            }
         case (.found, _), (.recall, _): return .busy
         }
         return nil

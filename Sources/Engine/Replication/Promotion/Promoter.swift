@@ -28,6 +28,12 @@ struct Promoter: Sendable {
             switch promotion.step {
             case .done: return PromotionOutcome(.done, promotion)
             case .wait: return PromotionOutcome(.underWay, promotion)
+            case .follow(let nodes, _):
+                for node in nodes where acceptsLoss { _ = try await ask(node, to: .follow, promotion, reports) }
+                return PromotionOutcome(.underWay, promotion)
+            case .confirm(let made):
+                if acceptsLoss { _ = try await ask(made.founder, to: .confirm, promotion, reports) }
+                return PromotionOutcome(.underWay, promotion)
             case .recall(let nodes):
                 for node in nodes where acceptsLoss { _ = try await ask(node, to: .recall, promotion, reports) }
                 return PromotionOutcome(acceptsLoss ? .underWay : .preview, promotion)

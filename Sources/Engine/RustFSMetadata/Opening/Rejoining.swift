@@ -80,6 +80,10 @@ package struct Rejoining: Sendable {
         }
         let lock = try EngineOpening.lock(configuration)
         let cluster = try Admission(configuration).resolved(configured)
+        guard cluster.admission?.isReader != true else {
+            throw RaftNodeError.promotion(
+                "a reader does not rejoin: empty its directory, and start it with a token of the new cluster")
+        }
         let settings = try EngineOpening.settings(configuration, cluster)
         let found = try FormerMember(settings)
         if found.contents.isMoving { try found.finishMove() }

@@ -61,7 +61,7 @@ struct Promote: AdminCommand {
                     break
                 default: throw error
                 }
-                obstacle = error.message
+                obstacle = (mayHaveBegun ? "The survivors restart on the way, so this may pass. " : "") + error.message
             }
             // Restarts pass in silence. What lasts longer may need the operator.
             if .now > reportAt {

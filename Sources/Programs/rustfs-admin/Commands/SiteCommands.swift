@@ -35,7 +35,7 @@ struct SiteCommands: ParsableCommand {
 
     static func warnings(rivals: [String]?) -> [String] {
         (rivals ?? []).map {
-            "Warning: cluster \($0) was promoted from the same cluster as this one. See docs/operations/sites.md."
+            "Warning: cluster \($0) has the same origin as this one, and accepts writes too. See docs/operations/sites.md."
         }
     }
 

@@ -17,7 +17,8 @@ extension PromotionDrill {
     }
 
     func perform(_ step: PromotionCall.Step, on id: NodeID, _ pledge: [Member]) throws(InvariantViolation) {
-        guard let own = report(of: id), let cluster = own.cluster, own.mayTakeStep(with: pledge.map(\.node)) else { return }
+        guard let own = report(of: id), let cluster = own.cluster, step == .confirm || own.mayTakeStep(with: pledge.map(\.node))
+        else { return }
         switch (step, own.standing) {
         case (.freeze, .frozen(_, let end)): try record(.frozen(survivors: pledge, end: end), on: id)
         case (.freeze, _): try freeze(id, with: pledge)
@@ -28,6 +29,14 @@ extension PromotionDrill {
             try record(.founding(succession), on: id)
         case (.recall, .following(let departure)) where !own.hasState:
             try record(.returning(departure, survivors: pledge), on: id)
+        case (.follow, _):
+            if let next = own.reaction(among: survey(own.members, from: id), start: machine(id).node.startCount) {
+                try record(next, on: id)
+            }
+        case (.confirm, _):
+            let (node, home) = machine(id)
+            try home.feed(.confirmPromotion, to: node)
+            if let process = node.process { try home.takeTurn(node, process) }
         default: break
         }
     }
@@ -69,10 +78,7 @@ extension PromotionDrill {
         guard let own = report(of: id) else { return }
         let node = machine(id).node
         switch own.standing {
-        case .frozen:
-            if let next = own.reaction(among: survey(own.members, from: id), start: node.startCount) {
-                try record(next, on: id)
-            }
+        case .frozen: try heed(survey(own.members, from: id).flatMap(\.notices), on: own)
         case .following where own.hasState:
             node.standing = .ordinary
             try perhapsCrash(id)

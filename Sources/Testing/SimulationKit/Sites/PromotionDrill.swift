@@ -126,7 +126,9 @@ final class PromotionDrill {
 
     private func decide(on id: NodeID) throws(PromotionRefusal) -> Promotion {
         guard let own = report(of: id) else { throw .unreachable(id) }
-        return try Promotion(survivors: survivors, own: own, others: survey(own.members, from: id))
+        let former = own.isTentative ? machine(id).node.process?.replica.local.formerMembers ?? [] : []
+        let asked = own.members + former.filter { other in !own.members.contains { $0.node == other.node } }
+        return try Promotion(survivors: survivors, own: own, others: survey(asked, from: id))
     }
 
     /// Each attempt goes to any survivor and is interrupted after one call, so the command has to continue from everywhere.
@@ -147,6 +149,8 @@ final class PromotionDrill {
             case .found:
                 wasCalledLossless = promotion.keepsAcknowledgedWrites
                 try perform(.found, on: promotion.founder.node, promotion.pledge)
+            case .follow(let nodes, _): try perform(.follow, on: nodes[0], promotion.pledge)
+            case .confirm(let made): try perform(.confirm, on: made.founder, promotion.pledge)
             case .wait: break
             case .done(let succession): if !losesFounder { return succession }
             }
