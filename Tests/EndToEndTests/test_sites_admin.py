@@ -134,7 +134,9 @@ def test_lost_objects_are_read_in_pages_unless_the_list_changes(healed, code, ke
 
 def test_a_drain_is_shown_and_undone(sites):
     spare = sites.nodes[2]
-    sites.run("metadata", "drain", "--id", 3, node=spare)
+    assert rustfs_admin("metadata", "drain", "--id", "3", node=spare).err == ""
+    assert "all running nodes in site east are draining" in rustfs_admin("metadata", "drain", "--id", "1", node=spare).err
+    sites.run("metadata", "drain", "--id", 1, "--undo", node=spare)
     assert "Node 3 is draining." in sites.run("metadata", "status", node=spare)
     sites.run("metadata", "drain", "--id", 3, "--undo", node=spare)
     assert "draining" not in sites.members(spare)[3]

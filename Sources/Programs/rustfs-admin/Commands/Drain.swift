@@ -1,3 +1,4 @@
+import AdminDocuments
 import ArgumentParser
 import NIOHTTP1
 
@@ -21,5 +22,11 @@ struct Drain: AdminCommand {
             sentence: undo
                 ? "Node \(id.rawValue) is no longer draining."
                 : "Node \(id.rawValue) is draining. Stop it once your load balancer has noticed.")
+        guard !undo, let (_, status) = try? await client.status(seconds: seconds()),
+            let site = status.node(id.rawValue)?.site
+        else { return }
+        if !status.nodes.contains(where: { $0.site == site && $0.isAlive && $0.draining != true }) {
+            Console.warn("Warning: all running nodes in site \(site) are draining, so its load balancer has none left.")
+        }
     }
 }
