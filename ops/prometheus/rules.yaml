@@ -486,7 +486,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two sites were promoted"
+          summary: "Two sites run as separate clusters"
           description: >-
-            Both clusters accept writes, and their data is diverging. Keep one, and rejoin the nodes of the other.
+            Both clusters accept writes, and their data is diverging. Keep one, and rejoin or replace the nodes of the other.
             See docs/operations/sites.md#if-both-sites-were-promoted
