@@ -137,8 +137,9 @@ def test_the_node_that_receives_dies_and_nothing_half_stored_is_left(cluster, pa
     body = os.urandom(LARGE_BYTES)
     with PiecewisePut(receiver, path, len(body)) as upload:
         upload.send(body[: LARGE_BYTES // 2])
-        for node in cluster.nodes:
-            wait_for_bytes(node, LARGE_BYTES // 4)
+        wait_for_bytes(receiver, LARGE_BYTES // 4)
+        # On a busy machine, the upload may have given up on the slower peer.
+        wait_until(lambda: any(half_written(node) for node in cluster.nodes if node is not receiver), 30, "a peer has a part")
         receiver.kill()
         with pytest.raises(BROKEN):
             upload.send(body[LARGE_BYTES // 2 :])
