@@ -212,7 +212,8 @@ def test_a_put_on_a_node_that_is_cut_off_fails_and_leaves_nothing(cluster, path)
             began = time.monotonic()
             upload.send(body[2 * MIB :])
             assert upload.reply().status == 503
-            assert time.monotonic() - began < STALL_SECONDS + REQUEST_TIMEOUT_MILLISECONDS / 1000 + 5
+            # A peer that was merely behind at the cut is sent the body once more, and stalls then.
+            assert time.monotonic() - began < 2 * STALL_SECONDS + REQUEST_TIMEOUT_MILLISECONDS / 1000 + 5
         assert bodies(alone) == {} and half_written(alone) == {}
     finally:
         cluster.proxy.apply()
