@@ -11,6 +11,7 @@ import pytest
 from support.admin import ask, rustfs_admin
 from support.cluster import BINARY, ENVIRONMENT, ROOT, free_port_row, wait_until
 from support.server import Server
+from test_health import CALM
 from test_process import make_certificate
 
 ALONE = {"east": 1}
@@ -165,7 +166,7 @@ def test_joining_over_tls_needs_the_right_authority(own_sites, tmp_path):
 
 
 def test_a_spare_replaces_a_dead_voter_but_not_during_a_short_outage_or_a_pause(own_sites):
-    cluster = own_sites().start()
+    cluster = own_sites(raft=CALM).start()
     leader = cluster.wait_for_leader()
     put(leader, "/photos")
     put(leader, "/photos/large", LARGE)
@@ -224,7 +225,8 @@ def test_a_reader_serves_large_bodies_leaves_and_comes_back_by_itself(own_sites)
     serves_as(2)
 
     assert reader.stop() == 0
-    assert set(cluster.members(voter)) == {1}
+    # The leader answers before it has applied the departure.
+    wait_until(lambda: set(cluster.members(voter)) == {1}, 60, reader.log)
     (reader.data / "notes").write_text("not the node's")
     reader.start()
     serves_as(3)

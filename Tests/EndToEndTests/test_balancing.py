@@ -15,6 +15,7 @@ from support.light import LightClient
 from support.load import Load
 from support.rpc import Store, messages
 from support.server import USERS, write_configuration
+from test_health import CALM
 
 SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
 
@@ -134,7 +135,7 @@ def test_a_node_that_falls_behind_is_not_ready_until_it_catches_up(own_sites, di
 
 
 def test_a_leader_with_a_slow_disk_steps_aside_once(own_sites, haproxy, disk):
-    cluster = own_sites()
+    cluster = own_sites(raft=CALM)
     slow = cluster.node(1)
     slow.environment = disk.environment
     proxy = haproxy(ports_of(cluster.start()))

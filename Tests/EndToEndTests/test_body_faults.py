@@ -66,6 +66,32 @@ def wait_for_bytes(node, count):
     wait_until(lambda: max(half_written(node).values(), default=0) >= count, 30, lambda: f"{count} bytes: {half_written(node)}")
 
 
+def put_in_progress(cluster, receiver, path, body):
+    """A PUT whose first 2 MiB are sent, and that all nodes are still receiving.
+
+    An upload goes on without a peer that is slow or has yet to reconnect. Such an attempt is abandoned."""
+
+    def attempt():
+        before = receiver.log()
+
+        def has_dropped_a_peer():
+            return "failed to send a body" in receiver.log().removeprefix(before)
+
+        def has_arrived():
+            return all(max(half_written(node).values(), default=0) > MIB for node in cluster.nodes)
+
+        upload = PiecewisePut(receiver, path, len(body))
+        upload.send(body[: 2 * MIB])
+        wait_until(lambda: has_arrived() or has_dropped_a_peer(), 30, lambda: [half_written(node) for node in cluster.nodes])
+        if not has_dropped_a_peer():
+            return upload
+        upload.close()
+        wait_for_no_bodies(cluster.nodes)
+        return None
+
+    return wait_until(attempt, 60, lambda: receiver.log()[-3000:])
+
+
 # Nodes that die or stand still in the middle.
 
 
@@ -74,11 +100,9 @@ def test_a_node_that_dies_in_the_middle_of_a_put_gets_the_body_when_it_is_back(c
     one, other = followers(cluster)
     victim = one if victim_role == "follower" else cluster.leader()
     body = os.urandom(LARGE_BYTES)
-    with PiecewisePut(other, path, len(body)) as upload:
-        upload.send(body[: LARGE_BYTES // 2])
-        wait_for_bytes(victim, LARGE_BYTES // 4)
+    with put_in_progress(cluster, other, path, body) as upload:
         victim.kill()
-        upload.send(body[LARGE_BYTES // 2 :])
+        upload.send(body[2 * MIB :])
         assert upload.reply().status == 200
     survivors = [node for node in cluster.nodes if node is not victim]
     assert [get(node, path).body == body for node in survivors] == [True, True]
@@ -135,14 +159,10 @@ def test_a_put_waits_for_a_peer_that_is_about_to_connect(cluster, path):
 def test_the_node_that_receives_dies_and_nothing_half_stored_is_left(cluster, path):
     receiver, other = followers(cluster)
     body = os.urandom(LARGE_BYTES)
-    with PiecewisePut(receiver, path, len(body)) as upload:
-        upload.send(body[: LARGE_BYTES // 2])
-        wait_for_bytes(receiver, LARGE_BYTES // 4)
-        # On a busy machine, the upload may have given up on the slower peer.
-        wait_until(lambda: any(half_written(node) for node in cluster.nodes if node is not receiver), 30, "a peer has a part")
+    with put_in_progress(cluster, receiver, path, body) as upload:
         receiver.kill()
         with pytest.raises(BROKEN):
-            upload.send(body[LARGE_BYTES // 2 :])
+            upload.send(body[2 * MIB :])
             upload.reply()
     assert get(other, path).status == 404
     # The others notice by themselves.
@@ -160,9 +180,7 @@ def test_a_body_whose_proposal_is_lost_is_swept_after_the_grace_time(cluster, pa
     link = {"from": receiver.number, "to": leader.number, "hold": True}
     body = os.urandom(4 * MIB)
     try:
-        with PiecewisePut(receiver, path, len(body)) as upload:
-            upload.send(body[: 2 * MIB])
-            wait_for_bytes(leader, MIB)
+        with put_in_progress(cluster, receiver, path, body) as upload:
             cluster.proxy.apply([link])
             upload.send(body[2 * MIB :])
             assert upload.reply().status == 503
@@ -181,14 +199,12 @@ def test_a_body_whose_proposal_is_lost_is_swept_after_the_grace_time(cluster, pa
 
 def test_a_replica_that_stands_still_does_not_slow_a_put_and_catches_up(cluster, path):
     still, receiver = followers(cluster)
-    body = os.urandom(LARGE_BYTES)
-    with PiecewisePut(receiver, path, len(body)) as upload:
-        upload.send(body[: LARGE_BYTES // 4])
-        wait_for_bytes(still, LARGE_BYTES // 8)
+    body = os.urandom(50 * MIB)
+    with put_in_progress(cluster, receiver, path, body) as upload:
         still.process.send_signal(signal.SIGSTOP)
         try:
             began = time.monotonic()
-            upload.send(body[LARGE_BYTES // 4 :])
+            upload.send(body[2 * MIB :])
             assert upload.reply().status == 200
             assert time.monotonic() - began < BEHIND_SECONDS
             assert get(cluster.leader(), path).body == body
@@ -204,10 +220,7 @@ def test_a_put_on_a_node_that_is_cut_off_fails_and_leaves_nothing(cluster, path)
     body = os.urandom(8 * MIB)
     links = [pair for other in others for pair in ((alone.number, other.number), (other.number, alone.number))]
     try:
-        with PiecewisePut(alone, path, len(body)) as upload:
-            upload.send(body[: 2 * MIB])
-            for node in cluster.nodes:
-                wait_for_bytes(node, MIB)
+        with put_in_progress(cluster, alone, path, body) as upload:
             cluster.proxy.apply([{"from": sender, "to": receiver, "hold": True} for sender, receiver in links])
             began = time.monotonic()
             upload.send(body[2 * MIB :])

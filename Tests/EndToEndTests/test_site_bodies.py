@@ -25,6 +25,7 @@ from support.clients import make_client
 from support.cluster import wait_until
 from support.outside import place, stores_section
 from support.receiver import Receiver, notify
+from test_health import CALM
 
 MIB = 1 << 20
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -46,6 +47,7 @@ def promote(cluster, survivors):
     command = ("site", "promote", "--survivors", ",".join(str(node.number) for node in survivors))
     preview = cluster.run(*command, node=survivors[0])
     cluster.run(*command, "--accept-loss", node=survivors[0])
+    cluster.wait_until_ready(nodes=survivors)
     return preview
 
 
@@ -53,6 +55,12 @@ def test_a_body_enters_a_standby_site_once(own_sites):
     cluster = own_sites(voters={"east": 1}, standby={"west": 3}, round_trip_ms=80).start()
     east, west = cluster.nodes[0], cluster.site("west")
     assert put(east, "/files", b"").status == 200
+
+    def health():
+        return [row["status"] for node in west for row in cluster.members(node).values()]
+
+    # A node that has not met its neighbors yet imports every body itself.
+    wait_until(lambda: health() == ["healthy"] * 12, 60, health)
     for number in range(9):
         store(east, number, number, MIB)
     wait_for_same_bodies(cluster.nodes, 9)
@@ -93,14 +101,14 @@ def test_a_reader_keeps_no_bodies_and_reads_through_its_cache(own_sites):
 
 
 def test_uploads_outlast_a_switch_to_nodes_that_were_not_sent_them(own_sites):
-    cluster = own_sites(voters={"east": 2}, standby={"west": 2}).start()
+    cluster = own_sites(voters={"east": 2}, standby={"west": 2}, raft=CALM).start()
     members, reader = list(cluster.nodes), cluster.join("east", role="reader")
     assert put(reader, "/files", b"").status == 200
     body = self_describing(1, 2 * MIB)
     with PiecewisePut(members[0], "/files/0", len(body)) as first, PiecewisePut(reader, "/files/1", len(body)) as second:
-        for upload in (first, second):
+        for upload, node in ((first, members[0]), (second, reader)):
             upload.send(body[:-1])
-        wait_until(lambda: len(half_written(members[1])) == 2, 30, lambda: "both uploads to begin")
+            wait_until(lambda node=node: sum(half_written(node).values()) > MIB, 30, "the upload to begin")
         cluster.run("site", "switch", "--to", "west")
         for upload in (first, second):
             upload.send(body[-1:])
@@ -186,7 +194,6 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
 
     # The second survivor cannot copy the damaged body. The cluster serves, and recovers the other half, all the same.
     wait_for_lost(1)
-    cluster.wait_until_ready(nodes=west)
     assert get(west[0], "/files/0").body == halves[0]
     store(west[1], "meanwhile", 4)
     shutil.move(file_of(east, halves[1]), damaged)
@@ -203,6 +210,13 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
 
     cluster.run("bucket", "rewind", "--bucket", "files", "--to", moment, "--yes", node=west[0])
     assert get(west[0], "/files/report").body == old
+
+    # A silent member might have the body, so it is not reaped until that is back.
+    absent = cluster.applicant("west", via=west[0])
+    request = {"address": absent.peer_address, "incarnation": "1" * 16, "supported_version": west[0].status()["version"]}
+    assert ask(west[0], "POST", "/join", request, token=absent.token_path.read_text().strip())[0] == 200
+    cluster.run("autopilot", "set", "--voters", "west=2", "--reap-after", "1s", node=west[0])
+    wait_until(lambda: "site lost" in ask(west[0], "GET", "/autopilot")[1]["next"], 30, lambda: ask(west[0], "GET", "/autopilot"))
 
     # The damage keeps the only holder from passing the body on.
     found = file_of(east, new)
@@ -221,3 +235,4 @@ def test_only_what_no_survivor_has_is_lost(own_sites):
     wait_for_lost(0)
     wait_for_same_bodies(west, 6)
     assert get(west[0], "/files/report", query=f"versionId={version}").body == new
+    wait_until(lambda: len(cluster.members(west[0])) == 2, 60, lambda: ask(west[0], "GET", "/autopilot"))
