@@ -34,7 +34,9 @@ let package = Package(
         .target(
             name: "Backup",
             dependencies: ["Checksum", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "BodyIdentity"]),
-        .target(name: "ReplicaCore", dependencies: ["Checksum", "KeyValueStore", "MetadataState", "Raft", "BodyIdentity"]),
+        .target(
+            name: "ReplicaCore",
+            dependencies: ["Checksum", "KeyValueStore", "MetadataState", "Raft", "BodyIdentity", "TextFormats"]),
         .target(name: "PeerTransport", dependencies: ["Checksum", .product(name: "NIOCore", package: "swift-nio")]),
         .target(
             name: "HTTP1Server",

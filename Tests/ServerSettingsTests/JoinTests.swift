@@ -30,7 +30,7 @@ struct JoinTests {
             ("", "--join-ca-file", "ca.pem", "requires an https:// URL"),
             ("", "--advertise-address", "0.0.0.0:7000", "0.0.0.0"),
             ("", "--advertise-address", "node-4:7000", "peers are not authenticated"),
-            ("", "--site", "east,west", "up to 63 letters"),
+            ("", "--site", "east,west", "1 to 63 letters"),
             ("metadata: {replication: {listen_address: ':7000'}}", "--advertise-address", "", "(--advertise-address)"),
             ("metadata: {replication: {node_id: 4}}", "--zone", "b", "node_id: must be left out"),
             ("metadata: {engine_type: local}", "--zone", "b", "metadata.engine_type is 'local'"),

@@ -152,7 +152,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
 
     private static func cost(of byteCount: UInt64) -> Int { min(1 + Int(byteCount / (64 << 10)), costMax) }
 
-    private func weight(of tenant: Tenant) -> Int { max(1, weights[tenant.label] ?? settings.defaultWeight) }
+    private func weight(of tenant: Tenant) -> Int { max(1, weights[tenant.label] ?? Tenant.defaultWeight) }
 
     private func isWithinShare(slot: Int) -> Bool {
         let own = slots[slot].load

@@ -10,7 +10,6 @@ package struct GateSettings: Sendable {
     package var limitMax = 4096
     /// Every tenant may have this many requests in flight, whatever their size.
     package var guaranteedRequestCount = 8
-    package var defaultWeight = 10
     /// The table is scanned twice a second on an event loop.
     package var tenantCountMax = 1024
     /// Anyone can make up bucket names, so anonymous tenants get a place only while the table is smaller than this.

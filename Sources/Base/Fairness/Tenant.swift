@@ -9,6 +9,8 @@ package struct Tenant: Sendable, Hashable {
         case bucket
     }
 
+    package static let defaultWeight = 10
+
     package var kind: Kind
     package var name: String
     /// Users of two accounts may have the same name. They have one label and one weight, but a share each.

@@ -97,9 +97,7 @@ extension ValueType<String> {
     /// Of a site or a zone.
     static var placeName: Self {
         text("name") { (text) throws(ValueProblem) in
-            guard text.utf8.count <= 63, text.utf8.allSatisfy({ $0.isLetterOrDigit(or: ".-_") }) else {
-                throw ValueProblem("is '\(text)'; it must be up to 63 letters, digits, '.', '-' and '_'")
-            }
+            guard PlaceName.isValid(text) else { throw ValueProblem("is '\(text)'; it must have \(PlaceName.rule)") }
         }
     }
 }

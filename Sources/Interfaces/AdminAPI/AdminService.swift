@@ -1,4 +1,5 @@
 package import AdminDocuments
+import Fairness
 package import HTTP1Server
 package import Logging
 import NIOCore
@@ -142,7 +143,7 @@ package struct AdminService: HTTPRequestHandler {
     /// The names are for administrators only.
     package func tenantList() async -> TenantListDocument {
         let weights = await cluster?.topology().tenantWeights
-        return TenantListDocument(seen: tenants(), weights: weights ?? [:])
+        return TenantListDocument(seen: tenants(), weights: weights ?? [:], defaultWeight: UInt32(Tenant.defaultWeight))
     }
 
     package var throttledRequestCount: UInt64 { tenants().reduce(0) { $0 + $1.throttled } }

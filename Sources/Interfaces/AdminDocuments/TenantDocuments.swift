@@ -2,12 +2,11 @@
 package struct TenantDocument: Codable, Sendable, Equatable {
     /// A bucket stands for its anonymous callers.
     package static let kinds = ["user", "role", "bucket"]
-    /// The same as in `GateSettings`.
-    package static let defaultWeight: UInt32 = 10
 
     package var kind: String
     package var name: String
-    package var weight = TenantDocument.defaultWeight
+    /// The list fills it in.
+    package var weight: UInt32 = 0
     package var inFlight: Int
     /// Requests that were refused with SlowDown since the node started.
     package var throttled: UInt64
@@ -25,12 +24,13 @@ package struct TenantDocument: Codable, Sendable, Equatable {
 
 /// `GET /tenants`: those that are active, were throttled, or have a weight of their own. The most throttled come first.
 package struct TenantListDocument: Codable, Sendable, Equatable {
-    package var defaultWeight = TenantDocument.defaultWeight
+    package var defaultWeight: UInt32
     package var tenants: [TenantDocument]
 
-    package init(seen: [TenantDocument], weights: [String: UInt32]) {
+    package init(seen: [TenantDocument], weights: [String: UInt32], defaultWeight: UInt32) {
+        self.defaultWeight = defaultWeight
         var all: [String: TenantDocument] = [:]
-        for tenant in seen { all[tenant.label] = tenant }
+        for tenant in seen { all[tenant.label, default: tenant].weight = defaultWeight }
         for (label, weight) in weights { all[label, default: TenantDocument(label: label)].weight = weight }
         tenants = all.values.sorted { ($1.throttled, $0.label) < ($0.throttled, $1.label) }
     }

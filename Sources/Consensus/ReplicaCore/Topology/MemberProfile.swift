@@ -1,3 +1,5 @@
+import TextFormats
+
 package enum MemberRole: UInt8, Hashable, Sendable, CaseIterable {
     /// Holds everything, and may vote.
     case member = 0
@@ -15,9 +17,7 @@ package enum MemberRole: UInt8, Hashable, Sendable, CaseIterable {
 /// Where a node runs, and what it is for.
 package struct MemberProfile: Hashable, Sendable {
     package static let defaultSite = "default"
-    /// The limit of a Kubernetes label, which is where these names often come from.
-    package static let nameByteCountMax = 63
-    package static let nameRule = "1 to 63 letters, digits, dots, hyphens or underscores"
+    package static let nameRule = PlaceName.rule
 
     package var site: String
     /// Empty if the node names none.
@@ -31,10 +31,7 @@ package struct MemberProfile: Hashable, Sendable {
     }
 
     /// Whether a site or a zone may have this name.
-    package static func isValid(name: String) -> Bool {
-        (1...nameByteCountMax).contains(name.utf8.count)
-            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "." || $0 == "-" || $0 == "_") }
-    }
+    package static func isValid(name: String) -> Bool { PlaceName.isValid(name) }
 
     package var isValid: Bool { Self.isValid(name: site) && (zone.isEmpty || Self.isValid(name: zone)) }
 }

@@ -100,9 +100,9 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let transport: PeerTransport
     private(set) lazy var bulkLanes = makeBulkLanes()
     var log: LogPipeline
-    private var meter = TimingMeter()
-    private var measuredAt = ContinuousClock.now
-    private var tickDueAt = ContinuousClock.now
+    var meter = TimingMeter()
+    var measuredAt = ContinuousClock.now
+    var tickDueAt = ContinuousClock.now
     var stopReason: StopReason?
     /// Peers that have turned this node away as one that was removed, since it had a leader.
     var removers: Set<UInt64> = []
@@ -364,18 +364,6 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         handle(.tick)
         tickLeaseCalls()
         drain()
-    }
-
-    private func measure() {
-        let now = ContinuousClock.now
-        meter.ticked(late: now - tickDueAt)
-        guard now - measuredAt >= Duration.milliseconds(configuration.replica.statusMilliseconds) else { return }
-        measuredAt = now
-        let timings = meter.report(
-            writes: metrics.takeWrites(), isWriting: log.waitingCount > 0, processorTime: TimingMeter.threadProcessorTime)
-        handle(.observed(.timings(timings)))
-        // The round trips may have changed.
-        bodies.configure(BodyPeers(replica.local))
     }
 
     // MARK: Start and end

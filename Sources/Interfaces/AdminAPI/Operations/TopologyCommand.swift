@@ -21,22 +21,13 @@ extension AdminRoute {
 }
 
 extension AdminCall {
-    /// A new cluster is ready a moment before its leader has raised the version.
-    private static let upgradeMillisecondsMax: UInt64 = 3000
-
     /// Like `done`, but this node's next answers show the result.
     func applied(_ command: OperatorCommand) async throws(AdminError) -> [UInt8] {
         if case .changeTopology(let change) = command, let defect = change.defect {
             throw AdminError(TopologyRefusal(.invalid, defect))
         }
         let (cluster, timeout) = (try self.cluster, try timeoutMilliseconds())
-        let end = ContinuousClock.now + .milliseconds(min(timeout, Self.upgradeMillisecondsMax))
-        var outcome = await cluster.perform(command, timeoutMilliseconds: timeout)
-        while case .refused(.topology(let refusal)) = outcome, refusal.kind == .notUpgraded, ContinuousClock.now < end {
-            do { try await Task.sleep(for: .milliseconds(250)) } catch { break }
-            outcome = await cluster.perform(command, timeoutMilliseconds: timeout)
-        }
-        _ = try outcome.success()
+        _ = try await cluster.perform(command, timeoutMilliseconds: timeout).success()
         // The command is done even if this node has lost the leader since.
         try? await cluster.catchUp()
         return AdminJSON.encode(OutcomeDocument.done)

@@ -22,7 +22,7 @@ struct TenantCommands: ParsableCommand {
         @Option(help: "A bucket, for its anonymous callers.")
         var bucket: BucketArgument?
 
-        @Option(help: ArgumentHelp("From 1 to 1000, or default, which is \(TenantDocument.defaultWeight)."))
+        @Option(help: "From 1 to 1000, or default.")
         var weight: String
 
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
@@ -36,7 +36,7 @@ struct TenantCommands: ParsableCommand {
             }
             try await command(
                 client, .POST, "/tenants", body: AdminJSON.encode(change), seconds: seconds(),
-                sentence: "The weight of \(names[0]) is \(change.weight ?? UInt64(TenantDocument.defaultWeight)).")
+                sentence: "The weight of \(names[0]) is \(change.weight == nil ? "the default" : weight).")
         }
     }
 
