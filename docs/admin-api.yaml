@@ -1439,6 +1439,7 @@ components:
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
+        outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
         rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
         program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }
@@ -1642,6 +1643,7 @@ components:
         node_id: { $ref: "#/components/schemas/NodeID" }
         reason: { type: string, description: "Why this node is not ready." }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
+        outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
         rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
     Switch:
       type: object

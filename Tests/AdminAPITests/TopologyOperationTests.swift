@@ -1,6 +1,5 @@
 import AdminAPI
 import AdminDocuments
-import Fairness
 import LogTestKit
 import NIOHTTP1
 import Raft
@@ -102,11 +101,18 @@ struct TopologyOperationTests {
         #expect(after.state == .active && after.pausedUntil == nil && after.next == "It is silent. Next step: replace node 2.")
     }
 
-    @Test("The list of tenants has the gate's default weight, and the most throttled first")
+    @Test("The list of sites names the voters that are about to lose their vote")
+    func outgoing() {
+        var status = FakeCluster.status
+        status.outgoingVoters = [2]
+        #expect(String(decoding: AdminJSON.encode(SiteListDocument(status)), as: UTF8.self).contains("outgoing_voters"))
+    }
+
+    @Test("The list of tenants has the default weight, and the most throttled first")
     func tenants() {
         let seen = [TenantDocument(label: "user:a", inFlight: 1), TenantDocument(label: "user:z", throttled: 5)]
-        let all = TenantListDocument(seen: seen, weights: ["user:z": 1, "role:idle": 2]).tenants
+        let all = TenantListDocument(seen: seen, weights: ["user:z": 1, "role:idle": 2], defaultWeight: 7).tenants
         #expect(all.map(\.name) == ["z", "idle", "a"])
-        #expect(all.map(\.weight) == [1, 2, UInt32(GateSettings().defaultWeight)])
+        #expect(all.map(\.weight) == [1, 2, 7])
     }
 }

@@ -137,6 +137,8 @@ def test_a_drain_is_shown_and_undone(sites):
     assert rustfs_admin("metadata", "drain", "--id", "3", node=spare).err == ""
     assert "all running nodes in site east are draining" in rustfs_admin("metadata", "drain", "--id", "1", node=spare).err
     sites.run("metadata", "drain", "--id", 1, "--undo", node=spare)
+    for group in ("metadata", "site"):
+        assert "Node 3 answers: draining" in sites.run(group, "status", node=spare)
     assert "Node 3 is draining." in sites.run("metadata", "status", node=spare)
     sites.run("metadata", "drain", "--id", 3, "--undo", node=spare)
     assert "draining" not in sites.members(spare)[3]

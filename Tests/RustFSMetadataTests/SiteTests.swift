@@ -83,7 +83,11 @@ final class SiteTests {
             #expect(await code { try await east.setPlan(plan) } == .invalidArgument)
             #expect(await code { try await east.setPlan(ClusterPlan(voters: ["east": 3])) } == .membershipRefused)
             plan.reapAfter = .seconds(7200)
-            try await east.setPlan(plan)
+            let first = ClusterPlan(voters: ["east": 1])
+            try await east.setPlan(first)
+            try await east.setPlan(plan, replacing: first)
+            #expect(await code { try await east.setPlan(nil, replacing: first) } == .membershipRefused)
+            #expect(await code { try await east.setPlan(nil, replacing: ClusterPlan(voters: [:])) } == .invalidArgument)
             try await east.pauseAutopilot(for: .seconds(600))
             try await eventually { await east.autopilotStatus().state == "paused" }
             #expect(await east.autopilotStatus().plan == plan)
@@ -95,10 +99,15 @@ final class SiteTests {
             try await east.undrainNode(1)
             #expect(await east.replicationStatus().nodes.map(\.isDraining) == [false])
 
-            #expect(await code { try await east.setWeight(1, ofTenant: "backup") } == .invalidArgument)
+            for tenant in ["backup", "user:", "bucket:*", "role:arn:aws:iam::1:role/a", "user:a\n"] {
+                #expect(await code { try await east.setWeight(1, ofTenant: tenant) } == .invalidArgument)
+            }
+            #expect(await code { try await east.setWeight(1, ofTenant: "bucket:gone") } == .noSuchBucket)
+            try await east.setWeight(nil, ofTenant: "bucket:gone")
+            try await east.setWeight(2, ofTenant: "bucket:data")
             #expect(await code { try await east.setWeight(-1, ofTenant: "user:backup") } == .invalidArgument)
             try await east.setWeight(1, ofTenant: "user:backup")
-            #expect(try await east.tenantWeights() == ["user:backup": 1])
+            #expect(try await east.tenantWeights() == ["user:backup": 1, "bucket:data": 2])
         }
     }
 

@@ -62,7 +62,9 @@ extension BodyKeeper {
                 count += page.count
                 return true
             }
-            if isCounted { lostCount.store(count, ordering: .relaxed) }
+            if isCounted, lostCount.exchange(count, ordering: .relaxed) != count {
+                onReport(.observed(.lostBodies(exist: count > 0)))
+            }
             if count > 0 {
                 await forEachLostPage { page in
                     if await !recover(page) { isDone = false }

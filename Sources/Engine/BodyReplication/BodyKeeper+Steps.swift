@@ -28,7 +28,7 @@ extension BodyKeeper {
     private func perform(_ step: BodyStep, _ passes: inout OrphanPasses) async -> BodyStepResult {
         do {
             switch step {
-            case .report(let report): onReport(report)
+            case .report(let report): onReport(.bodies(report))
             case .findFiles(let bodies):
                 let present = try await store.contains(bodies.map(\.id))
                 return .missing(zip(bodies, present).filter { !$0.1 }.map(\.0))

@@ -23,8 +23,8 @@ package final class BodyKeeper: BodyFallback {
     let logger: Logger
     let counts = Mutex(BodyCounts())
     let scrubProgress = Mutex<BodyKeeperStatus.Scrub?>(nil)
-    /// Is told what is missing when that changes.
-    let onReport: @Sendable (BodyReport) -> Void
+    /// Is told what is missing or lost when that changes.
+    let onReport: @Sendable (ReplicaEvent) -> Void
     /// Said once for each time that it is so.
     let lacksSpace = Mutex(false)
     /// Puts an operation into the log. - Returns: whether it was applied.
@@ -34,7 +34,7 @@ package final class BodyKeeper: BodyFallback {
 
     package init(
         _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
-        onReport: @escaping @Sendable (BodyReport) -> Void,
+        onReport: @escaping @Sendable (ReplicaEvent) -> Void,
         commit: @escaping @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     ) {
         self.exchange = exchange

@@ -50,7 +50,7 @@ extension AdminError {
         case .notMember(let node):
             self.init(
                 .notFound, "NoSuchNode",
-                "Node \(node) is not a member of the cluster, or not a voter, or its join was cancelled. Nothing was changed; `rustfs-admin metadata status` lists the members."
+                "Node \(node) is not a member of the cluster, or not a voter where one is needed, or its join was cancelled. Nothing was changed; `rustfs-admin metadata status` lists the members."
             )
         case .identityTaken(let node, _):
             self.init(

@@ -190,8 +190,13 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var sites: [SiteDocument]?
     /// Other clusters that were promoted from the same predecessor. Nil: none is known.
     package var rivalClusters: [String]?
+    /// The voters that lose their vote when the current change of voters ends. Nil: there are none.
+    package var outgoingVoters: [UInt64]?
     /// Nil without a plan.
     package var autopilot: AutopilotDocument?
+
+    /// The node that answers would be ready, but has been told to drain.
+    package var isDraining: Bool { reason == nil && nodes.contains { $0.id == nodeId && $0.draining == true } }
 
     package init(
         clusterId: String?, nodeId: UInt64, state: String, reason: String?, leaderId: UInt64?, term: UInt64,

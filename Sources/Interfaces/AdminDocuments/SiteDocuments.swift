@@ -58,10 +58,14 @@ package struct SiteListDocument: Codable, Sendable, Equatable {
     /// Why the node that answers is not ready.
     package var reason: String?
     package var rivalClusters: [String]?
+    package var outgoingVoters: [UInt64]?
 
-    package init(nodeId: UInt64, sites: [SiteDocument]) {
-        self.nodeId = nodeId
-        self.sites = sites
+    package init(_ status: ClusterStatusDocument) {
+        nodeId = status.nodeId
+        sites = status.sites ?? []
+        reason = status.isDraining ? "draining" : status.reason
+        rivalClusters = status.rivalClusters
+        outgoingVoters = status.outgoingVoters
     }
 }
 

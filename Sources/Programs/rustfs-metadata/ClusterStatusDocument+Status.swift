@@ -58,6 +58,8 @@ extension ClusterStatusDocument {
             nodes[place].slow = peer.isMarkedSlow ? true : nil
             nodes[place].roundTripMs = peer.id == status.node ? nil : peer.roundTripMilliseconds
         }
+        let outgoing = status.peers.filter(\.isOutgoing).map(\.id)
+        outgoingVoters = outgoing.isEmpty ? nil : outgoing
         let all = SiteDocument.all(of: nodes, plan: status.topology.plan?.voters)
         sites = all
         if status.topology.plan != nil {

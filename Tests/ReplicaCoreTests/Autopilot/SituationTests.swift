@@ -119,6 +119,19 @@ struct SituationTests {
         #expect(situation.step == .remove(NodeID(4)))
     }
 
+    @Test("A member that may have the only copy of a body is not reaped, but a reader is", arguments: [false, true])
+    func onlyHolder(isMarked: Bool) {
+        var situation = Situation(Array(repeating: "east", count: 5))
+        situation[5].profile.role = .reader
+        situation.hasLostBodies = isMarked
+        for id in 1...3 { situation[id].hasBodies = isMarked }
+        situation.silence(4, for: 900_000_000)
+        #expect(situation.step == nil)
+        #expect(situation.advice.status.state == .blocked && situation.advice.status.reason.contains("may have bodies"))
+        situation.silence(5)
+        #expect(situation.step == .remove(NodeID(5)))
+    }
+
     @Test("A silent site keeps its members, also while it comes back")
     func silentSite() {
         var situation = Situation(["east", "east", "east", "west", "west", "west"])
@@ -136,9 +149,9 @@ struct SituationTests {
     @Test("A slow leader is marked and steps aside, and the mark doubles on repetition")
     func slowLeader() {
         var situation = Situation()
-        situation[1].slowFor = 9999
+        situation[1].slowFor = 7999
         #expect(situation.step == nil)
-        situation[1].slowFor = 10_000
+        situation[1].slowFor = 8000
         #expect(situation.step == .markSlow(NodeID(1), milliseconds: 600_000))
         situation.topology.slowMark = SlowMark(node: NodeID(1), until: 1_000_600_000, milliseconds: 600_000)
         situation[2].slowFor = 1

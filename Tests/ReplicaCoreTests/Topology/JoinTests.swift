@@ -51,6 +51,15 @@ struct JoinTests {
         try expect(.denied, "revoked")
     }
 
+    @Test("A member does not create the default site by omission, but a reader may")
+    func withoutSite() throws {
+        let cluster = try TestCluster.east()
+        #expect(try cluster.admit(JoinRequest(disk: 50, token: MemberRole.reader.rawValue)).profile.site == "default")
+        try cluster.expectRefusal(of: .join(JoinRequest(disk: 51)), .conflict, "(--site); the members are in east")
+        _ = try cluster.admit(JoinRequest(disk: 51, site: "default"))
+        #expect(try cluster.admit(JoinRequest(disk: 52)).profile.site == "default")
+    }
+
     @Test("A node cannot rejoin while the cluster counts on its log, or with the state that it was removed with")
     func rejoining() throws {
         let cluster = try TestCluster.east()
@@ -116,7 +125,7 @@ struct JoinTests {
         setClocks(leaderAhead: 0)
         try cluster.change(.addToken(JoinToken(hash: TestCluster.tokenHash(7), role: .member), milliseconds: 3_600_000))
         setClocks(leaderAhead: 86_400_000)
-        #expect(try cluster.admit(JoinRequest(disk: 50, token: 7)).node == NodeID(4))
+        #expect(try cluster.admit(JoinRequest(disk: 50, token: 7, site: "east")).node == NodeID(4))
     }
 
     @Test("A node joins while an operator adds another, and gets a different id")
@@ -124,7 +133,7 @@ struct JoinTests {
         let cluster = try TestCluster.east()
         let leader = try #require(cluster.leader)
         let add = cluster.command(.add(NodeID(4), address: [65]), on: leader)
-        #expect(try cluster.admit(JoinRequest(disk: 50)).node == NodeID(5))
+        #expect(try cluster.admit(JoinRequest(disk: 50, site: "east")).node == NodeID(5))
         #expect(leader.commands[add] == nil)
     }
 
@@ -167,7 +176,7 @@ struct JoinTests {
     @Test("A silent member holds an upgrade back, and a silent reader does not", arguments: MemberRole.allCases)
     func upgrade(role: MemberRole) throws {
         let cluster = try TestCluster.east()
-        _ = try cluster.admit(JoinRequest(disk: 50, token: role.rawValue))
+        _ = try cluster.admit(JoinRequest(disk: 50, token: role.rawValue, site: "east"))
         let next = ClusterVersion(ClusterVersion.newest.rawValue + 1)
         for node in cluster.nodes {
             node.crash()

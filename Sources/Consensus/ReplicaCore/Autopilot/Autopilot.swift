@@ -85,6 +85,7 @@ struct Autopilot: Sendable {
         for site in situation.silentSites { sitesSilentAt[site] = now }
         situation.sitesBackFor = sitesSilentAt.mapValues { now.milliseconds(since: $0) }
         situation.successors = local.successors
+        situation.hasLostBodies = local.peers.own.hasLostBodies
         situation.settings = local.settings.autopilot
         return situation
     }

@@ -58,6 +58,8 @@ package struct Situation: Sendable {
     /// For the sites that this leader has seen wholly silent: the milliseconds since they last were.
     package var sitesBackFor: [String: UInt64] = [:]
     package var areMembersChanging = false
+    /// A promotion has marked some as lost. `Node.hasBodies` does not count those.
+    package var hasLostBodies = false
     package var settings = AutopilotSettings()
 
     package init(_ topology: Topology, at time: UInt64, leader: NodeID, nodes: [Node]) {
@@ -125,8 +127,22 @@ package struct Situation: Sendable {
                 due.append((node, remainder(of: plan.reapAfter, after: min(silence, sitesBackFor[node.profile.site] ?? .max))))
             }
         }
+        // A node that was removed cannot come back to pass its bodies on.
+        if let lack = lackOfBodies, let first = due.first(where: { $0.node.profile.role == .member }) {
+            due.removeAll { $0.node.profile.role == .member }
+            if due.isEmpty {
+                let reason = "\(describeSilence(of: first.node)), but is kept because it may have \(lack)"
+                return Advice(first.wait > 0 ? .waiting : .blocked, reason)
+            }
+        }
         guard let (node, wait) = due.min(by: { $0.wait < $1.wait }) else { return nil }
         return Advice(.remove(node.id), .reap, "remove node \(node.id)", because: describeSilence(of: node), wait: wait)
+    }
+
+    private var lackOfBodies: String? {
+        if hasLostBodies { return "bodies that `site lost` lists" }
+        let isComplete = nodes.contains { $0.profile.role == .member && $0.silentFor == nil && $0.hasBodies }
+        return isComplete ? nil : "bodies that the others lack"
     }
 
     func describeSilence(of node: Node) -> String {

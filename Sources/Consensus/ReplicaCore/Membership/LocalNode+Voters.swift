@@ -19,16 +19,16 @@ extension LocalNode {
         return .because(.conflict, "these voters do not match the plan; change it, or pause the autopilot first")
     }
 
+    /// Those with members other than readers, sorted.
+    var sites: [String] { Set(fullMembers.map { topology.profile(of: $0).site }).sorted() }
+
     private func possibleVoters(in site: String) -> [NodeID] { fullMembers.filter { topology.profile(of: $0).site == site } }
 
     func requireMembers(_ needed: Int, in site: String, to purpose: String) throws(CommandRefusal) {
         let count = possibleVoters(in: site).count
         guard count < needed else { return }
         var text = "cannot \(purpose): site \(site) has \(Phrase.count(count, "member")) that can vote, and needs \(needed)"
-        if count == 0 {
-            let sites = Set(fullMembers.map { topology.profile(of: $0).site }).sorted()
-            text += "; the members are in \(sites.joined(separator: ", "))"
-        }
+        if count == 0 { text += "; the members are in \(sites.joined(separator: ", "))" }
         throw .because(.conflict, text)
     }
 

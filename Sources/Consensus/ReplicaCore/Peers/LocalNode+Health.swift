@@ -12,6 +12,7 @@ struct OwnHealth: Sendable {
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
     var reported: NodeProblems = []
+    var hasLostBodies = false
     var timings = NodeTimings()
     var timedAt = ClockReading.zero
 }
@@ -110,6 +111,7 @@ extension LocalNode {
         case .ownAddress(let address): if address.count <= Member.addressByteCountMax { peers.own.configuredAddress = address }
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
+        case .lostBodies(let exist): peers.own.hasLostBodies = exist
         case .noConnection(let node): searchAddress(of: node)
         case .timings(let timings):
             peers.own.timings = timings

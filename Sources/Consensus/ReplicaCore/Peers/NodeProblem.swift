@@ -89,6 +89,8 @@ package enum HealthObservation: Hashable, Sendable {
     case masterKey(isMissing: Bool)
     /// Whether the state needs an outside store that this node's configuration lacks.
     case outsideStore(isMissing: Bool)
+    /// Whether the state has bodies that a promotion has marked as lost.
+    case lostBodies(exist: Bool)
     /// A message to the node was dropped because no connection to it is open.
     case noConnection(NodeID)
     /// Measured about once for each status.

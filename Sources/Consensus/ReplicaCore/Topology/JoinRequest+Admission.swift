@@ -63,6 +63,12 @@ extension JoinRequest {
         }
         let id = try chooseID(local)
         let profile = MemberProfile(site: site ?? token.site ?? MemberProfile.defaultSite, zone: zone, role: token.role)
+        // A member in a site of its own would be no spare for any voter. A reader works anywhere, and an autoscaler must be
+        // able to add one with a token that is older than the sites' names.
+        if site == nil, token.site == nil, node == nil, token.role == .member, !local.sites.contains(profile.site) {
+            let sites = local.sites.joined(separator: ", ")
+            throw .because(.conflict, "neither the node nor its token names a site (--site); the members are in \(sites)")
+        }
         return TopologyCommands.Draft(
             changes: [.admit(id, profile, tokenHash: tokenHash, isAssigned: node == nil)],
             steps: [MembershipStep(.addLearner, id)], members: [Member(NodeIdentity(id, incarnation), address: address)])

@@ -17,7 +17,7 @@ package struct Plan: Hashable, Sendable {
     /// The least time between two replacements.
     package var replaceEvery: UInt64 = 3_600_000
     /// How long a leader must be slow before it steps aside.
-    package var slowAfter: UInt64 = 10_000
+    package var slowAfter: UInt64 = 8_000
 
     package init(voters: [String: Int], leaderSites: [String] = []) {
         self.voters = voters

@@ -30,7 +30,8 @@ package enum TopologyChange: Hashable, Sendable {
     /// Why no cluster would take this change from an operator.
     package var defect: String? {
         switch self {
-        case .setPlan(let plan), .amendPlan(_, let plan): return plan?.defect
+        case .setPlan(let plan): return plan?.defect
+        case .amendPlan(let old, let new): return new?.defect ?? old?.defect
         case .pause(let milliseconds): return milliseconds > 0 ? nil : "a pause must be longer than zero"
         case .addToken(let token, let milliseconds):
             guard token.hash.count == JoinToken.hashByteCount, token.nodes.isEmpty else { return "the token is malformed" }
@@ -45,9 +46,17 @@ package enum TopologyChange: Hashable, Sendable {
             let isValid = id.utf8.count == 2 * JoinToken.idByteCount && id.allSatisfy { $0.isASCII && $0.isHexDigit }
             return isValid ? nil : "a token's id has \(2 * JoinToken.idByteCount) hexadecimal digits"
         case .setTenantWeight(let tenant, let weight):
-            guard (1...Topology.tenantByteCountMax).contains(tenant.utf8.count), tenant.utf8.allSatisfy({ $0 < 0x80 }) else {
-                // Which other strings are equal depends on the Unicode tables, which replicas need not share.
-                return "a tenant's name must have 1 to \(Topology.tenantByteCountMax) ASCII characters"
+            // Beyond ASCII, which strings are equal depends on the Unicode tables, which replicas need not share.
+            guard tenant.utf8.count <= Topology.tenantByteCountMax, tenant.utf8.allSatisfy({ (0x20..<0x7F).contains($0) })
+            else {
+                return "a tenant must have at most \(Topology.tenantByteCountMax) printable ASCII characters"
+            }
+            guard let kind = ["user:", "role:", "bucket:"].first(where: { tenant.hasPrefix($0) }) else {
+                return "a tenant is user:NAME, role:NAME or bucket:NAME"
+            }
+            let name = tenant.dropFirst(kind.count)
+            guard !name.isEmpty, name != "*", !name.hasPrefix("arn:") else {
+                return "a tenant needs one name, not an ARN or a pattern"
             }
             let isValid = (1...Topology.tenantWeightMax).contains(weight ?? 1)
             return isValid ? nil : "a weight must be between 1 and \(Topology.tenantWeightMax)"

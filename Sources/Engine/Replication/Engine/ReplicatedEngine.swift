@@ -86,7 +86,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
             ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
         keeper = BodyKeeper(
             node.bodies, publication: node.publication, settings: configuration.bodyKeeper,
-            onReport: { node.post(.event(.bodies($0))) }
+            onReport: { node.post(.event($0)) }
         ) { change, holders in
             guard node.clusterVersion >= MetadataOperation.Payload.change(change).neededVersion else { return false }
             var operation = stamp.operation(.change(change))

@@ -54,6 +54,8 @@ package struct RaftNodeStatus: Sendable {
         package var roundTripMilliseconds: UInt64?
         package var isDraining = false
         package var isMarkedSlow = false
+        /// It votes only until the joint configuration ends.
+        package var isOutgoing = false
     }
 
     package var node: UInt64
@@ -238,6 +240,7 @@ extension RaftNode {
             peer.roundTripMilliseconds = replica.local.roundTripMilliseconds(to: node)
             peer.isDraining = replica.local.isDraining(node)
             peer.isMarkedSlow = replica.local.isMarkedSlow(node)
+            peer.isOutgoing = core.configuration.hasVoter(node) && !core.configuration.voters.contains(node)
             return peer
         }
     }

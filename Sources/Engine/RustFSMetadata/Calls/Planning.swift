@@ -18,7 +18,7 @@ public struct ClusterPlan: Sendable, Hashable {
     public var reapAfter: Duration
     /// How long a reader must be silent before it is removed. The default is 5 minutes.
     public var reapReadersAfter: Duration
-    /// How long a leader must be slow before it steps aside. The default is 10 seconds.
+    /// How long a leader must be slow before it steps aside. The default is 8 seconds.
     public var slowAfter: Duration
 
     public init(voters: [String: Int], leaderSites: [String] = []) { self.init(Plan(voters: voters, leaderSites: leaderSites)) }
@@ -74,6 +74,15 @@ extension ReplicatedMetadataEngine {
     /// - Throws: ``MetadataError/Code/invalidArgument``, or ``MetadataError/Code/membershipRefused`` if the plan cannot be met.
     public func setPlan(_ plan: ClusterPlan?) async throws(MetadataError) { try await change(.setPlan(try plan?.checked())) }
 
+    /// Sets the plan only if `old` is still in force. Use it to adjust a plan that you have read, so that you do not undo
+    /// someone else's change or a switch of sites.
+    ///
+    /// - Throws: As ``setPlan(_:)``, and ``MetadataError/Code/membershipRefused`` if the plan has changed.
+    public func setPlan(_ plan: ClusterPlan?, replacing old: ClusterPlan?) async throws(MetadataError) {
+        let expected = try old?.checked()
+        try await change(.amendPlan(from: expected, to: try plan?.checked()))
+    }
+
     /// Returns what this node knows of the autopilot. It needs no quorum, and may be a moment behind the leader.
     public func autopilotStatus() async -> ClusterPlanStatus {
         let status = await replicated.node.status()
@@ -104,11 +113,14 @@ extension ReplicatedMetadataEngine {
     /// - Parameters:
     ///   - weight: From 1 to 1,000, or `nil` for the default of 10.
     ///   - tenant: `user:NAME`, `role:NAME`, or `bucket:NAME` for a bucket's anonymous callers.
+    /// - Throws: ``MetadataError/Code/invalidArgument`` or ``MetadataError/Code/noSuchBucket``. Only servers know the accounts,
+    ///   so this call does not check that a user or role exists.
     public func setWeight(_ weight: Int?, ofTenant tenant: String) async throws(MetadataError) {
-        guard ["user:", "role:", "bucket:"].contains(where: { tenant.hasPrefix($0) && tenant != $0 }) else {
-            throw MetadataError(.invalidArgument, "a tenant is user:NAME, role:NAME or bucket:NAME")
+        let update = TopologyChange.setTenantWeight(tenant, weight.map { UInt32(clamping: $0) })
+        if update.defect == nil, weight != nil, tenant.hasPrefix("bucket:") {
+            _ = try await getBucket(String(tenant.dropFirst("bucket:".count)))
         }
-        try await change(.setTenantWeight(tenant, weight.map { UInt32(clamping: $0) }))
+        try await change(update)
     }
 
     /// Returns the weights that have been set, by tenant.

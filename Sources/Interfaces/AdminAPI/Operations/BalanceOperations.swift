@@ -20,20 +20,17 @@ extension AdminRoute {
         call, fields throws(AdminError) in
         var labels: [String] = []
         for kind in TenantDocument.kinds {
-            guard let name = try fields.textIfAny(kind) else { continue }
-            guard !name.isEmpty, name != "*", !name.hasPrefix("arn:"), name.utf8.allSatisfy({ (0x20..<0x7F).contains($0) })
-            else {
-                throw .malformed("The \(kind) must be one name in printable ASCII, not an ARN or a pattern.")
-            }
-            labels.append("\(kind):\(name)")
+            if let name = try fields.textIfAny(kind) { labels.append("\(kind):\(name)") }
         }
         guard labels.count == 1 else { throw .malformed("Specify exactly one of 'user', 'role' and 'bucket'.") }
         if fields.isNull("weight") { return .changeTopology(.setTenantWeight(labels[0], nil)) }
         guard let weight = try fields.number("weight", in: 1...UInt64(Topology.tenantWeightMax)) else {
             throw .malformed("The field 'weight' is missing; null restores the default.")
         }
-        try await call.require(TenantDocument(label: labels[0]))
-        return .changeTopology(.setTenantWeight(labels[0], UInt32(weight)))
+        let change = TopologyChange.setTenantWeight(labels[0], UInt32(weight))
+        // A defect is reported when the command is applied, and says more than a failed search.
+        if change.defect == nil { try await call.require(TenantDocument(label: labels[0])) }
+        return .changeTopology(change)
     }
 }
 

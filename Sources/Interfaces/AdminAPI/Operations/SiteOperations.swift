@@ -4,10 +4,7 @@ import ReplicaCore
 
 extension AdminRoute {
     static let listSites = AdminRoute(.GET, "/sites", action: "list-sites") { call throws(AdminError) in
-        let status = try await call.cluster.clusterStatus()
-        var document = SiteListDocument(nodeId: status.nodeId, sites: status.sites ?? [])
-        (document.reason, document.rivalClusters) = (status.reason, status.rivalClusters)
-        return AdminJSON.encode(document)
+        AdminJSON.encode(SiteListDocument(try await call.cluster.clusterStatus()))
     }
 
     static let switchSite = topologyCommand("/sites/switch", action: "switch-site", fields: ["to"]) {

@@ -93,7 +93,7 @@ struct AutopilotCommands: ParsableCommand {
             let autopilot: AutopilotDocument = try await document(client, "/autopilot")
             var lines = autopilot.summary
             let spares = autopilot.spares.isEmpty ? "none" : Amount.nodes(autopilot.spares)
-            if let plan = autopilot.plan { lines += ["Healthy spares: \(spares)", ""] + Self.lines(plan) }
+            if let plan = autopilot.plan { lines += ["Ids of healthy spares: \(spares)", ""] + Self.lines(plan) }
             var table = TextTable([("TIME", .left), ("DECISION", .left)])
             for decision in autopilot.decisions { table.add([decision.time, decision.text]) }
             if !table.rows.isEmpty { lines += [""] + table.lines }

@@ -33,7 +33,8 @@ extension AutopilotCommands {
             guard let token = made.token else { throw .badAnswer("The response contains no token.") }
             connection.output.show(json: AdminJSON.encode(made), lines: [token])
             if connection.output == .table {
-                Console.warn("Token \(made.id) admits \(Amount.count(made.maxNodes, made.role)) until \(made.expires).")
+                let nodes = Amount.count(made.maxNodes, made.role) + (made.site.map { " to site \($0)" } ?? "")
+                Console.warn("Token \(made.id) admits \(nodes) until \(made.expires).")
             }
         }
     }

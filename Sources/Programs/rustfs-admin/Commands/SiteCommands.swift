@@ -28,15 +28,16 @@ struct SiteCommands: ParsableCommand {
                 ])
             }
             let heading = ["Node \(all.nodeId) answers: \(all.reason ?? "ready")", ""]
-            connection.output.show(
-                json: AdminJSON.encode(all), lines: heading + table.lines + SiteCommands.warnings(rivals: all.rivalClusters))
+            connection.output.show(json: AdminJSON.encode(all), lines: heading + table.lines + SiteCommands.notes(all))
         }
     }
 
-    static func warnings(rivals: [String]?) -> [String] {
-        (rivals ?? []).map {
+    static func notes(_ all: SiteListDocument) -> [String] {
+        let outgoing = (all.outgoingVoters ?? []).map { "Node \($0) votes only until the current change of voters ends." }
+        let rivals = (all.rivalClusters ?? []).map {
             "Warning: cluster \($0) has the same origin as this one, and accepts writes too. See docs/operations/sites.md."
         }
+        return outgoing + rivals
     }
 
     struct Switch: AdminCommand {

@@ -14,7 +14,7 @@ struct Status: AdminCommand {
     static func lines(_ status: ClusterStatusDocument) -> [String] {
         var lines = [
             "Cluster \(Amount.orUnknown(status.clusterId)): leader \(status.leaderId.map { "node \($0)" } ?? "none"), term \(status.term), version \(status.version)",
-            "Node \(status.nodeId) answers: \(status.state)\(status.reason.map { " (\($0))" } ?? ""), applied \(status.appliedIndex) of \(status.commitIndex) committed",
+            "Node \(status.nodeId) answers: \(status.isDraining ? "draining" : status.state)\(status.reason.map { " (\($0))" } ?? ""), applied \(status.appliedIndex) of \(status.commitIndex) committed",
         ]
         if let version = status.programVersion { lines[1] += ", runs \(version)" }
         if let operation = status.operation {
@@ -45,7 +45,7 @@ struct Status: AdminCommand {
         lines += table.lines
         lines += status.nodes.filter { $0.draining == true }.map { "Node \($0.id) is draining." }
         lines += status.nodes.filter { $0.slow == true }.map { "Node \($0.id) is marked as slow." }
-        lines += SiteCommands.warnings(rivals: status.rivalClusters)
+        lines += SiteCommands.notes(SiteListDocument(status))
         let problems = status.nodes.flatMap { node in
             (node.problems ?? []).map { "Node \(node.id), \($0.code): \($0.message)" }
                 + (node.connectionError.map { ["Node \(node.id), no connection to \($0)"] } ?? [])
