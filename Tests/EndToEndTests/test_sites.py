@@ -57,12 +57,13 @@ def promote(node, survivors, *more):
 def promote_when_possible(node, survivors):
     eventually(lambda: promote(node, survivors))
     succeeds(promote(node, survivors, "--accept-loss"))
+    node.cluster.wait_until_ready(nodes=[node])
 
 
-def rejoin(cluster, node, via):
+def rejoin(cluster, node, via, options=""):
     return runbook(cluster, "Rejoin each node", {
         "/etc/rustfs-metadata/server.yaml": node.configuration_path, "/var/lib/rustfs-metadata": node.data,
-        "https://west.example.com:9100": via.admin_url})
+        "https://west.example.com:9100": f"{via.admin_url} {options}"})
 
 
 def reinstate(node, abandon=None):
@@ -164,9 +165,10 @@ def test_the_runbooks_switch_promote_and_rejoin(own_sites):
     assert "rustfs-metadata rejoin" in east[0].log().splitlines()[-1]
     east[0].kill()
 
+    refused(rejoin(cluster, east[0], west[0], "--site north"), "the node is in site north")
     listed = [succeeds(rejoin(cluster, node, west[0])) for node in east]
     assert "Lost changes: 1," in listed[0] and "object-created\tdocs\ttoo%20late" in listed[0]
-    succeeds(rejoin(cluster, east[0], west[0]))
+    assert "in site east" in succeeds(rejoin(cluster, east[0], west[0]))
     assert "too%20late" in next(east[0].data.glob("lost-changes-*.tsv")).read_text()
     assert list(east[0].data.rglob("superseded-*/*.log"))
     for node in east:
@@ -175,7 +177,7 @@ def test_the_runbooks_switch_promote_and_rejoin(own_sites):
     assert cluster.voters(west[0]) == {4, 5, 6}
     wait_until(lambda: request(west[0], "GET", "/docs/healed").body == healed, 60, "the old site heals the lost body")
     wait_until(
-        lambda: orphaned in [content(path) for path in east[0].data.rglob("set-aside/**/*") if path.is_file()], 60,
+        lambda: orphaned in [content(path) for path in east[0].data.glob("metadata/mx/set-aside/**/*") if path.is_file()], 60,
         "the body of the lost write is set aside")
     eventually(lambda: runbook(cluster, "Switch back", places))
     wait_for_voters(cluster, east)
@@ -208,6 +210,7 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
 
     places = {"http://127.0.0.1:9100": first.admin_url}
     succeeds(runbook(cluster, "If a majority of the disks is lost", places, page="lose-the-quorum.md"))
+    cluster.wait_until_ready(nodes=[first])
     put(first, "/docs/after", b"after")
     first.kill()
     wait_for_voters(cluster, [first.start()])
@@ -301,9 +304,9 @@ def crash_and_start(node):
 
 def expect_no_service(founder):
     wait_until(lambda: (founder.status() or {}).get("leader_id") == founder.number, 60, founder.status)
+    wait_until(lambda: "second survivor" in founder.admin("/health/ready")[1], 60, founder.status)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         assert list(pool.map(lambda method: request(founder, method, "/docs/kept").status, ("GET", "PUT"))) == [503, 503]
-    assert "second survivor" in founder.admin("/health/ready")[1]
     refused(rustfs_admin("autopilot", "token", "--role", "member", node=founder), "second survivor")
 
 

@@ -29,8 +29,12 @@ struct Rejoin: AsyncParsableCommand {
     @Option(help: ArgumentHelp("CA certificates (PEM) for verifying that endpoint.", valueName: "file"))
     var caFile: String?
 
+    @Option(help: ArgumentHelp("The node's site, if the server is started with --site.", valueName: "name"))
+    var site: String?
+
     mutating func run() async throws {
-        let engine = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
+        var engine = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
+        if let site { engine.cluster?.site = site }
         let invitation = ClusterConfiguration.Invitation(url: join, tokenFile: tokenFile, authorityFile: caFile)
         let done: Rejoining
         do { done = try await Rejoining.run(engine, invitation) } catch {
@@ -45,6 +49,6 @@ struct Rejoin: AsyncParsableCommand {
             print("The old metadata is in:")
             for folder in done.setAside { print("  \(folder)") }
         }
-        print("Node \(done.node) has joined cluster \(done.cluster). Start the server as before.")
+        print("Node \(done.node) has joined cluster \(done.cluster) in site \(done.site). Start the server as before.")
     }
 }

@@ -206,6 +206,23 @@ struct PromotionTests {
         #expect(try judge(ids(5, 6), frozen(5, with: made.survivors), follower).step == .follow(ids(5), made))
     }
 
+    @Test("Promoting a tentative cluster again does not stop the original one, if that has recovered")
+    func secondAttempt() throws {
+        let first = succession(members(4, 5, 6))
+        var sole = tentative(5, by: first)
+        (sole.leader, sole.standing) = (nil, .frozen(survivors: members(5), end: sole.end))
+        #expect(try judge(ids(5), sole).step == .found)
+        #expect(throws: PromotionRefusal.leaderReturned(NodeID(1))) { try judge(ids(5), sole, oldLeader) }
+
+        let inherited = succession(members(5, 6), to: 99)
+        var second = inherited
+        second.predecessor = first.successor
+        var (founder, follower) = (tentative(5, by: second), tentative(6, by: second))
+        (founder.successions, follower.successions) = ([inherited, second], [inherited, second])
+        #expect(try judge(ids(5, 6), founder, follower, report(1)).step == .confirm(second))
+        #expect(throws: PromotionRefusal.leaderReturned(NodeID(1))) { try judge(ids(5, 6), founder, follower, oldLeader) }
+    }
+
     @Test("A tentative node yields to another promotion of its predecessor, and to no other")
     func overtaken() {
         let (made, other) = (succession(members(4, 5, 6)), succession(members(5), to: 99))

@@ -120,6 +120,15 @@ struct PromotionOpeningTests {
         try survivor.crashEverywhere { try $0.expect(.ordinary, in: 88, objectCount: 2, lastIndex: .zero, $1) }
     }
 
+    @Test("A founder that has left this cluster once before sets its log aside again")
+    func foundingAgain() throws {
+        try POSIXFileSystem().makeDirectories("\(survivor.configuration.logDirectory)/superseded-77-0")
+        _ = try survivor.file.countStart(of: NodeID(2))
+        try survivor.file.record(.founding(made))
+        try survivor.open()
+        try survivor.expect(.ordinary, in: 88, objectCount: 2, lastIndex: .zero, "the second time")
+    }
+
     @Test("A follower begins empty, and can still take its metadata back")
     func following() throws {
         try survivor.file.record(.following(departure))
@@ -137,5 +146,49 @@ struct PromotionOpeningTests {
         try survivor.open()
         try survivor.file.record(.returning(departure, survivors: made.survivors))
         try survivor.crashEverywhere(expectOldMetadata)
+    }
+
+    /// A recall moves files both ways, and is the one step without RocksDB, which cannot run on this disk.
+    @Test("A power loss mixes no files of the two clusters, and an operator's files stay where they are")
+    func powerLoss() throws {
+        var node = survivor.configuration
+        let names = [
+            node.statePaths.keyValue: ["CURRENT", "DAMAGED", "STORE"], node.logDirectory: [LogFormat.segmentName(1)],
+            node.statePaths.snapshots: ["9-2", "promotion-9.staged"],
+        ]
+        let (old, new, foreign) = ("superseded-77-1", "superseded-88-1", ["promotion-2026", "promotion-notes"])
+        for step in 1... {
+            let disk = FaultyFileSystem()
+            func fill(_ directory: String, _ files: [String], with byte: UInt8) throws {
+                try disk.makeDirectories(directory)
+                for name in files { try disk.replaceFile("\(directory)/\(name)", in: directory, with: [byte]) }
+            }
+            for (directory, own) in names {
+                try fill("\(directory)/\(old)", own, with: 77)
+                try fill(directory, own + foreign, with: 88)
+            }
+            let file = NodeIdentityFile(dataDirectory: node.dataDirectory, fileSystem: disk)
+            _ = try file.create(node: node.nodeID)
+            try file.record(.returning(departure, survivors: made.survivors), in: made.successor)
+            node.fileSystem = disk
+            let opening = PromotionOpening(configuration: node, bodiesPath: node.dataDirectory)
+            disk.inject(.halt, at: disk.operationCount + step)
+            try? opening.run()
+            let wasInterrupted = disk.isHalted
+            disk.crash()
+            if wasInterrupted { try opening.run() }
+            disk.crash()
+
+            try #require(try file.load()?.cluster == made.predecessor, "step \(step)")
+            for (directory, own) in names {
+                let expected = Set(own + foreign + [new])
+                try #require(try Set(disk.list(directory)) == expected, "step \(step)")
+                for name in own {
+                    #expect(try disk.readFile("\(directory)/\(name)", byteCountMax: 2) == [77], "step \(step)")
+                    #expect(try disk.readFile("\(directory)/\(new)/\(name)", byteCountMax: 2) == [88], "step \(step)")
+                }
+            }
+            if !wasInterrupted { break }
+        }
     }
 }

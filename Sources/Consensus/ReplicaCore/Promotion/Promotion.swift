@@ -84,6 +84,7 @@ package struct Promotion: Sendable {
             throw .busy(report.node)
         }
         founder = try Self.founder(among: reports)
+        if founder.isTentative { try Self.requireOutage(before: founder, all) }
         excluded = members.map(\.node).filter { !nodes.contains($0) }.sorted()
         let lost = newest.configuration.members.filter { !nodes.contains($0) }
         // A tentative cluster does not know what its own promotion has lost.
@@ -142,10 +143,17 @@ package struct Promotion: Sendable {
             !notices.contains(where: { $0.successor == begun.successor })
         else { return nil }
         guard waiting.reaction(to: notices, start: 0) == nil else { throw .abandoned(begun.founder) }
-        let old = all.filter { $0.cluster == begun.predecessor }
-        if let leader = old.compactMap(\.leader).first { throw .leaderReturned(leader) }
-        if let newest = old.max(by: { $0.applied < $1.applied }) { try requireOutage(old, newest.configuration) }
+        try requireOutage(before: waiting, all)
         return begun
+    }
+
+    /// A tentative cluster may descend from another tentative one, so none of its predecessors need be superseded yet.
+    private static func requireOutage(before tentative: MemberReport, _ all: [MemberReport]) throws(PromotionRefusal) {
+        for begun in tentative.successions {
+            let old = all.filter { $0.cluster == begun.predecessor }
+            if let leader = old.compactMap(\.leader).first { throw .leaderReturned(leader) }
+            if let newest = old.max(by: { $0.applied < $1.applied }) { try requireOutage(old, newest.configuration) }
+        }
     }
 
     private static func requireOutage(_ members: [MemberReport], _ configuration: Configuration) throws(PromotionRefusal) {

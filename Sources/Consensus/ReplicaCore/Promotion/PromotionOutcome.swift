@@ -94,7 +94,8 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .invalidSurvivors: "Name at least one survivor, and each only once."
         case .notSurvivor(let node):
             "Node \(node) received this request, but is not one of the survivors. Send it to a survivor."
-        case .notMember(let node): "Node \(node) is not a member of this cluster."
+        case .notMember(let node):
+            "Node \(node) is not a member of this cluster. If it joined recently, this node may not know: send the command to it."
         case .reader(let node): "Node \(node) is a reader. It holds no bodies and cannot vote, so it cannot be a survivor."
         case .unreachable(let node): "Node \(node) does not answer. Start it, or leave it out of the survivors."
         case .leaderAnswers(let leader, let node):

@@ -30,9 +30,7 @@ package enum DirectoryClearing {
         if stem == part.markName { return true }
         switch part {
         case .data: return false
-        case .keyValue:
-            return StateStorage.isStoreFile(stem) || StorePointer(directoryName: stem) != nil
-                || [StorePointer.fileName, "DAMAGED", "DIVERGED"].contains(stem)
+        case .keyValue: return StateStorage.ownsKeyValueEntry(named: stem)
         case .bodies: return ObjectDataStore.ownsRootEntry(named: stem)
         case .log: return LogFormat.segmentNumber(stem) != nil
         case .snapshots: return StoredSnapshot.isDirectoryName(stem) || ["incoming", "taking", "restoring"].contains(stem)

@@ -175,7 +175,7 @@ extension Promoter {
         try await blocking { node in
             let (paths, fileSystem) = (node.configuration.statePaths, node.configuration.fileSystem)
             try fileSystem.removeAll(paths.rehearsal)
-            for name in try fileSystem.list(paths.snapshots) where name.hasPrefix(TailReplay.stagedPrefix) {
+            for name in try fileSystem.list(paths.snapshots) where TailReplay.isStaged(name) {
                 try fileSystem.removeAll("\(paths.snapshots)/\(name)")
             }
         }

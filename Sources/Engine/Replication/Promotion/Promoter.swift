@@ -21,7 +21,7 @@ struct Promoter: Sendable {
         for _ in 0..<Self.roundCountMax {
             guard let own = await report() else { break }
             try Promotion.check(survivors, own)
-            let former = own.isTentative ? await onLoop({ $0.replica.local.formerMembers }) : nil
+            let former = own.isTentative ? await onLoop({ $0.replica.local.topology.predecessors.flatMap(\.members) }) : nil
             let others = await survey(own.members + (former ?? []), .survey)
             let promotion = try Promotion(survivors: survivors, own: own, others: others)
             let (founder, reports) = (promotion.founder, [own] + others)

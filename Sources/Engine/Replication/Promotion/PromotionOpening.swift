@@ -33,7 +33,7 @@ package struct PromotionOpening {
         case .founding(let succession):
             try ObjectDataStore.keepOrphans(in: bodiesPath, fileSystem: configuration.fileSystem)
             try refound(succession, contents.identity)
-            try Shelf(of: cluster, number: 0, configuration).putAway(keepsStore: true)
+            try Shelf(of: cluster, number: contents.startCount, configuration).putAway(keepsStore: true)
             try arrive(in: succession.successor, as: .ordinary, contents.identity)
         case .following(let departure):
             guard contents.isMoving else { return }

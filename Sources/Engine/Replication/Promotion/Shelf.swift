@@ -43,6 +43,7 @@ struct Shelf {
             guard try fileSystem.list(directory).contains(name) else { continue }
             try move(try fileSystem.list(whole), from: whole, to: directory)
             try fileSystem.removeDirectory(whole)
+            try fileSystem.synchronizeDirectory(directory)
         }
     }
 
@@ -54,13 +55,11 @@ struct Shelf {
             return true
         }
         if directory == configuration.statePaths.snapshots,
-            StoredSnapshot.isDirectoryName(file) || file.hasPrefix(TailReplay.stagedPrefix) || file == "incoming" && !keepsStore
+            StoredSnapshot.isDirectoryName(file) || TailReplay.isStaged(file) || file == "incoming" && !keepsStore
         {
             return true
         }
-        guard directory == configuration.statePaths.keyValue, !keepsStore else { return false }
-        return StateStorage.isStoreFile(file) || StorePointer(directoryName: file) != nil
-            || [StorePointer.fileName, "DAMAGED", "DIVERGED"].contains(file)
+        return directory == configuration.statePaths.keyValue && !keepsStore && StateStorage.ownsKeyValueEntry(named: file)
     }
 
     private func move(_ names: [String], from source: String, to target: String) throws(FileSystemError) {

@@ -7,8 +7,6 @@ import ReplicaCore
 /// Applies a log to a store that no replica is running on, whether or not the entries are known to be committed. It deletes no
 /// bodies. Every call blocks.
 struct TailReplay {
-    /// The snapshot files of restores among the entries are fetched beforehand, while the peers are connected.
-    static let stagedPrefix = "promotion-"
     static let readByteCountMax = 4 << 20
 
     let storage: StateStorage
@@ -16,9 +14,15 @@ struct TailReplay {
     var machine: ReplicatedStateMachine
     private let configuration: RaftNodeConfiguration
 
+    /// The snapshot files of restores among the entries are fetched beforehand, while the peers are connected.
     static func stagedPath(for index: LogIndex, _ configuration: RaftNodeConfiguration) -> String {
-        "\(configuration.statePaths.snapshots)/\(stagedPrefix)\(index.rawValue)"
+        "\(configuration.statePaths.snapshots)/\(stagedName(index.rawValue))"
     }
+
+    /// An operator may keep files with similar names in that directory.
+    static func isStaged(_ name: String) -> Bool { UInt64(name.filter(\.isNumber)).map(stagedName) == name }
+
+    private static func stagedName(_ index: UInt64) -> String { "promotion-\(index).staged" }
 
     /// Opens the store, which the caller closes.
     init(_ storage: StateStorage, _ configuration: RaftNodeConfiguration) throws {

@@ -5,9 +5,17 @@ import ReplicaCore
 /// reason, for people.
 extension StateStorage {
     private static let byteCountMax = 4096
+    private static let damagedName = "DAMAGED"
+    private static let divergedName = "DIVERGED"
 
-    private var damagedPath: String { "\(paths.keyValue)/DAMAGED" }
-    private var divergedPath: String { "\(paths.keyValue)/DIVERGED" }
+    private var damagedPath: String { "\(paths.keyValue)/\(Self.damagedName)" }
+    private var divergedPath: String { "\(paths.keyValue)/\(Self.divergedName)" }
+
+    /// Whether a name in `kv_path` belongs to a store, to the pointer or to a finding.
+    static func ownsKeyValueEntry(named name: String) -> Bool {
+        isStoreFile(name) || StorePointer(directoryName: name) != nil
+            || [StorePointer.fileName, damagedName, divergedName].contains(name)
+    }
 
     func finding() throws(FileSystemError) -> StoreFinding? {
         if let reason = try text(at: divergedPath) { return .diverged(reason) }

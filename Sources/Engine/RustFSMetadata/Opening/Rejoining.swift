@@ -15,6 +15,7 @@ package struct Rejoining: Sendable {
 
     package var node: UInt64
     package var cluster: UInt64
+    package var site: String
     /// The file that lists the lost changes. Nil: the node had rejoined already.
     package var listPath: String?
     package var lostCount = 0
@@ -37,7 +38,7 @@ package struct Rejoining: Sendable {
         // Until its first start after the move it has no state, and can be admitted again if it was removed meanwhile.
         let current = movedAt == former.contents.startCount ? nil : former.cluster
         let record = try await invitation.ask(id: own.node.rawValue, in: current, incarnation: own.incarnation, cluster)
-        let joined = Rejoining(node: own.node.rawValue, cluster: record.cluster.rawValue)
+        let joined = Rejoining(node: own.node.rawValue, cluster: record.cluster.rawValue, site: record.site)
         guard record.cluster != former.cluster else {
             guard movedAt != nil || former.contents.isRemoved else {
                 throw RaftNodeError.promotion(
@@ -76,7 +77,7 @@ package struct Rejoining: Sendable {
             throw RaftNodeError.promotion("\(configuration.directory) is not the data directory of a cluster node")
         }
         guard let configured = configuration.cluster else {
-            throw RaftNodeError.promotion("the configuration is not that of a cluster node: use the node's own")
+            throw RaftNodeError.promotion("the configuration is not that of a cluster node: pass the node's own with --config")
         }
         let lock = try EngineOpening.lock(configuration)
         let cluster = try Admission(configuration).resolved(configured)

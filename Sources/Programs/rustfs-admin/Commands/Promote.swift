@@ -89,6 +89,7 @@ struct Promote: AdminCommand {
         }
         if !promotion.excluded.isEmpty {
             lines.append("Running, but not among the survivors: \(Amount.nodes(promotion.excluded)). They will stop serving.")
+            lines.append("Unless they are readers, name them too: they may have writes or bodies that the survivors lack.")
         }
         let lost = LostBodiesDocument(
             lostBodies: count, lostObjectCount: promotion.lostObjectCount ?? 0, lostObjects: promotion.lostObjects)
