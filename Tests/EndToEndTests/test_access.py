@@ -1,6 +1,10 @@
 """Who may use a bucket besides its owner: policies, anonymous requests, public access blocks, CORS."""
 
 import json
+import os
+import signal
+import socket
+import struct
 
 import pytest
 
@@ -94,6 +98,24 @@ def test_conditions_on_the_request(server, s3, bucket):
     assert raw(server, "GET", f"/{bucket}/k", sign=False).status == 403
     page = {"Referer": "https://example.com/"}
     assert raw(server, "GET", f"/{bucket}/k?response-content-type=text/html", page, sign=False).code == "InvalidRequest"
+
+
+def test_a_reset_does_not_hide_the_address_from_a_policy(server, s3, bucket):
+    here = {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}
+    writing = {"action": "s3:PutObject", "path": "/k"}
+    put_policy(s3, bucket, statement(bucket, **writing), statement(bucket, "Deny", **writing, Condition=here))
+    # The server accepts the connection only after the reset.
+    server.process.send_signal(signal.SIGSTOP)
+    try:
+        os.waitpid(server.process.pid, os.WUNTRACED)
+        with socket.create_connection(server.address) as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            connection.sendall(f"PUT /{bucket}/k HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nx".encode())
+    finally:
+        server.process.send_signal(signal.SIGCONT)
+    assert raw(server, "PUT", f"/{bucket}/k", sign=False).status == 403
+    s3.put_object(Bucket=bucket, Key="later", Body=b"")
+    assert [each["Key"] for each in s3.list_objects_v2(Bucket=bucket)["Contents"]] == ["later"]
 
 
 def test_a_policy_that_is_none_is_refused(s3, bucket):

@@ -163,12 +163,18 @@ def test_a_node_with_another_secret_or_none_stays_outside_and_learns_nothing(own
         odd.start()
         wait_until(lambda: "cannot connect to a peer" in odd.log().removeprefix(before), 20, odd.log)
         assert put(leader, "without").status == 200 and not odd.is_ready()
-    # Said once, however often it tries.
-    assert leader.log().count("a connection failed before its handshake") == 1
+    # After a reset, the kernel no longer tells the address of a connection.
+    for lane in range(4):
+        with socket.create_connection(("127.0.0.1", leader.peer_port)) as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            connection.sendall(b"rfs" + bytes([lane]))
     # Without a secret a node answers such a hello. With one, by an alert of TLS at most: nothing of cluster, node or disk.
     assert len(answer(odd.peer_port, hello(odd.number, leader.number))) > 7
     for lane in range(4):
         assert len(answer(leader.peer_port, hello(leader.number, odd.number, lane))) in (0, 7)
+    # Up to two event loops carry the lanes. Each says it once, however often it happens.
+    assert leader.log().count('a connection failed before its handshake" address=127.0.0.1:') in (1, 2)
+    assert "address=unknown" not in leader.log()
     restart(cluster, odd, **own)
     cluster.wait_until_equal()
 

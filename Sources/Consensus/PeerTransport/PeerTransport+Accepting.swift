@@ -105,7 +105,7 @@ extension PeerTransport {
             fcntl($0, F_DUPFD_CLOEXEC, 0)
         }
         guard let descriptor, descriptor >= 0 else {
-            failed(connection, MoveFault(), address: channel.remoteAddress)
+            failed(connection, MoveFault())
             return connection.close()
         }
         connection.close()
@@ -192,20 +192,23 @@ extension PeerTransport {
         counts.handshakesFailed += 1
     }
 
-    func timedOut(_ connection: IncomingConnection, address: SocketAddress?) {
+    func timedOut(_ connection: IncomingConnection) {
         counts.handshakeTimeouts += 1
         countFailure(connection)
-        if logGate.opens(for: "handshake timeout", .stranger(ClientAddress(address)), quiet: .seconds(60)) {
+        if logGate.opens(for: "handshake timeout", .stranger(connection.source), quiet: .seconds(60)) {
             logger.warning(
-                "a connection timed out before its handshake", metadata: ["address": "\(NetworkAddress.text(address))"])
+                "a connection timed out before its handshake",
+                metadata: ["address": "\(NetworkAddress.text(connection.address))"])
         }
         connection.close()
     }
 
-    func failed(_ connection: IncomingConnection, _ error: any Error, address: SocketAddress?) {
+    func failed(_ connection: IncomingConnection, _ error: any Error) {
         // No fault of the other side.
         if !(error is MoveFault) { countFailure(connection) }
-        guard connection.isHandshaking, logGate.opens(for: "failed", .stranger(ClientAddress(address)), quiet: .seconds(60))
+        // Without an address, the line would say no more than the counter does.
+        guard connection.isHandshaking, let address = connection.address,
+            logGate.opens(for: "failed", .stranger(connection.source), quiet: .seconds(60))
         else {
             return
         }
@@ -217,9 +220,9 @@ extension PeerTransport {
             ])
     }
 
-    func broke(_ connection: IncomingConnection, _ fault: PeerWireFault, address: SocketAddress?) {
+    func broke(_ connection: IncomingConnection, _ fault: PeerWireFault) {
         countFailure(connection)
-        logMalformed(fault, address)
+        logMalformed(fault, connection.address)
         connection.close()
     }
 

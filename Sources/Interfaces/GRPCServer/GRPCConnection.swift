@@ -195,7 +195,8 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
         if let peer { return peer }
         let certificate = isSecure ? try? context?.pipeline.syncOperations.nioSSL_peerCertificate() : nil
         let peer = GRPCPeer(
-            remoteAddress: context?.remoteAddress, isSecure: isSecure, tlsVersion: TLSProtocolVersion(of: context?.pipeline),
+            remoteAddress: context?.channel.remoteAddress, isSecure: isSecure,
+            tlsVersion: TLSProtocolVersion(of: context?.pipeline),
             // Its number and names, between the brackets and behind the type's name.
             certificate: certificate.map { String("\($0)".drop { $0 != ";" }.dropFirst().dropLast()) },
             eventLoop: loop.eventLoop)

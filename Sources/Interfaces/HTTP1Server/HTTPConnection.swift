@@ -116,7 +116,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
 
     private func begin(_ context: ChannelHandlerContext) {
         guard remoteAddress == nil else { return }
-        remoteAddress = context.remoteAddress
+        remoteAddress = context.channel.remoteAddress
         deadline = loop.deadline(after: server.timeouts.head)
         if place.isRefused {
             refuse(with: .init(status: .serviceUnavailable, headers: ["Retry-After": "1"]))

@@ -157,7 +157,9 @@ package final class TCPServer<Part: ServerPart>: Sendable {
         guard let part = parts[ObjectIdentifier(channel.eventLoop)] else {
             preconditionFailure("a connection lives on a loop of the server's group")
         }
-        guard !part.loop.isStopping else { throw TurnedAway() }
+        // A connection that was reset while it waited has no address, but its requests can still be read. Policies need the address.
+        // From here on the channel remembers it, whereas a handler's context would ask the kernel again.
+        guard !part.loop.isStopping, channel.remoteAddress != nil else { throw TurnedAway() }
         guard let place = gate.admit(channel) else {
             part.loop.counters.connectionsRefused.increment()
             throw TurnedAway()

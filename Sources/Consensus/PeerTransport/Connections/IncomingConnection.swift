@@ -36,8 +36,8 @@ final class IncomingConnection: ChannelInboundHandler {
     /// As the opening says, once it is here.
     private(set) var lane: PeerLane
     private(set) var version: UInt16 = 0
-    /// The address that it is counted for.
-    private(set) var source = ClientAddress(nil)
+    /// Kept here because `getpeername` fails after a reset. Nil if the reset came before this loop took the socket.
+    private(set) var address: SocketAddress?
     /// It is counted among the handshakes that failed: TLS may have several errors for one.
     var isCountedAsFailed = false
     /// Frames received, and their bytes with headers.
@@ -52,7 +52,8 @@ final class IncomingConnection: ChannelInboundHandler {
         early = moved?.rest ?? ByteBuffer()
     }
 
-    var address: SocketAddress? { context?.remoteAddress }
+    /// The address that it is counted for.
+    var source: ClientAddress { ClientAddress(address) }
     var isOpen: Bool { phase == .open }
     var isHandshaking: Bool { phase == .opening || phase == .handshaking || phase == .called }
 
@@ -61,7 +62,7 @@ final class IncomingConnection: ChannelInboundHandler {
         timeout = transport.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(transport.settings.handshakeMilliseconds))
         {
             [self] in
-            transport.timedOut(self, address: context.remoteAddress)
+            transport.timedOut(self)
         }
     }
 
@@ -72,7 +73,7 @@ final class IncomingConnection: ChannelInboundHandler {
     }
 
     func channelActive(context: ChannelHandlerContext) {
-        source = ClientAddress(context.channel.remoteAddress)
+        address = context.channel.remoteAddress
         context.fireChannelActive()
         guard phase == .handshaking else { return }
         // On a turn of its own: TLS begins only when all handlers know that the channel is active.
@@ -127,7 +128,7 @@ final class IncomingConnection: ChannelInboundHandler {
                 guard delegate.received(body, from: peer, lane: lane, version: version) else { throw .unreadableBody }
             }
         } catch {
-            transport.broke(self, error, address: context.remoteAddress)
+            transport.broke(self, error)
         }
     }
 
@@ -156,7 +157,7 @@ final class IncomingConnection: ChannelInboundHandler {
             try secure(context.pipeline.syncOperations, tls)
             readEarlyBytes(context)
         } catch {
-            transport.failed(self, error, address: context.remoteAddress)
+            transport.failed(self, error)
             close()
         }
         return false
@@ -186,7 +187,7 @@ final class IncomingConnection: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        transport.failed(self, error, address: context.remoteAddress)
+        transport.failed(self, error)
         context.close(promise: nil)
     }
 

@@ -114,7 +114,7 @@ final class OutgoingConnection: ChannelInboundHandler {
             guard input.readableBytes == 0 else { throw .unexpectedBytes }
             try take(answer)
         } catch {
-            transport.broke(self, error, address: context.remoteAddress)
+            transport.broke(self, error, address: context.channel.remoteAddress)
         }
     }
 
