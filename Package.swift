@@ -60,7 +60,9 @@ let package = Package(
             ]),
         module("Sources/Consensus/Raft"),
         module("Sources/Consensus/RaftStorage", ["Checksum", "FileAccess", "Raft"]),
-        module("Sources/Consensus/ReplicaCore", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "Raft"]),
+        module(
+            "Sources/Consensus/ReplicaCore",
+            ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "Raft", "TextFormats"]),
 
         module(
             "Sources/Engine/Backup",
@@ -122,8 +124,8 @@ let package = Package(
         module(
             "Sources/Interfaces/AdminAPI",
             [
-                "Addresses", "AdminDocuments", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore", "Replication",
-                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+                "Addresses", "AdminDocuments", "Fairness", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore",
+                "Replication", "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
@@ -218,7 +220,7 @@ let package = Package(
         tests(
             "Tests/AdminAPITests",
             [
-                "AdminAPI", "AdminDocuments", "Fairness", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore",
+                "AdminAPI", "AdminDocuments", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore",
                 "Telemetry", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
             ]),
         tests("Tests/AdminDocumentsTests", ["AdminDocuments"]),
@@ -398,6 +400,13 @@ where ![.system, .plugin].contains(target.type) && !["CChecksum", "CConsolePages
     // Optimizing most tests would take longer than it saves, and the code that they test is optimized anyway. These process many bytes.
     let optimized = ["KeyValueStoreTests", "ObjectDataStoreTests", "RaftStorageTests"]
     if target.type == .test, !optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+}
+
+// `script/examples --quick` runs these without a second build of the library. They get only the settings and access that a user has.
+for name in ["cluster", "photos"] {
+    package.targets.append(
+        .executableTarget(
+            name: "example-\(name)", dependencies: ["RustFSMetadata"], path: "Examples/Sources/\(name)", packageAccess: false))
 }
 
 // SwiftPM links all tests into one program. The scripts set this variable to build only some targets and their dependencies.
