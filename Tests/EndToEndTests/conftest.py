@@ -5,17 +5,19 @@ directory and asks for port 0; its addresses are read from what it prints.
 """
 
 import contextlib
+import gc
 import itertools
 import os
 import pathlib
 import shutil
+import subprocess
 import tempfile
 
 import pytest
 
 from support import shared_ceph
 from support.clients import make_client
-from support.cluster import Cluster
+from support.cluster import ENVIRONMENT, Cluster
 from support.outside import OutsideBucket
 from support.server import Server, write_configuration
 from support.sites import Sites
@@ -40,17 +42,42 @@ def pytest_configure_node(node):
     node.workerinput["ceph_socket"] = node.config.stash[CEPH_SOCKET]
 
 
-@pytest.fixture(scope="session")
-def workspace():
+def pytest_collection_finish():
+    # Spares the garbage collector from scanning all modules and tests again and again.
+    gc.freeze()
+
+
+@contextlib.contextmanager
+def temporary_directory():
     path = pathlib.Path(tempfile.mkdtemp(prefix="rustfs-e2e-"))
     yield path
     shutil.rmtree(path, ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
-def server(workspace):
+def session_directory():
+    with temporary_directory() as path:
+        yield path
+
+
+@pytest.fixture(scope="module")
+def workspace():
+    with temporary_directory() as path:
+        yield path
+
+
+@pytest.fixture(scope="session", autouse=True)
+def quick_segments(session_directory):
+    """Nodes that preload another library, such as those that lose power, fill their log segments as in production."""
+    source, library = pathlib.Path(__file__).parent / "support" / "quick_segments.c", session_directory / "quick_segments.so"
+    subprocess.run([shutil.which("cc") or "clang", "-shared", "-fPIC", "-o", library, source], check=True)
+    ENVIRONMENT.setdefault("LD_PRELOAD", str(library))
+
+
+@pytest.fixture(scope="session")
+def server(session_directory):
     """One server that most tests share; tests keep apart by their bucket names."""
-    instance = Server(workspace / "shared", configuration=write_configuration(workspace / "shared.yaml"))
+    instance = Server(session_directory / "shared", configuration=write_configuration(session_directory / "shared.yaml"))
     instance.start()
     yield instance
     instance.stop()

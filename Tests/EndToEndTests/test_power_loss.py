@@ -21,7 +21,7 @@ from support.cluster import Cluster, wait_until
 SOURCE = pathlib.Path(__file__).parent / "lossy-disk" / "lossy_disk.c"
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def lossy_disk(workspace):
     compiler = next((name for name in ("cc", "gcc", "clang") if shutil.which(name)), None)
     assert compiler, "a C compiler is needed"
