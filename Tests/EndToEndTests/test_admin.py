@@ -575,12 +575,13 @@ def certificates(directory):
         subprocess.run(["openssl", *map(str, arguments)], check=True, capture_output=True, cwd=directory)
 
     directory.mkdir()
-    openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key", "-out", "ca.pem", "-days", "2", "-subj", "/CN=authority")
-    openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "odd.key", "-out", "odd.pem", "-days", "2", "-subj", "/CN=stranger")
+    new_key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
+    openssl("req", "-x509", *new_key, "-keyout", "ca.key", "-out", "ca.pem", "-days", "2", "-subj", "/CN=authority")
+    openssl("req", "-x509", *new_key, "-keyout", "odd.key", "-out", "odd.pem", "-days", "2", "-subj", "/CN=stranger")
     (directory / "node.ext").write_text("subjectAltName=IP:127.0.0.1,DNS:localhost\n")
     (directory / "anna.ext").write_text("extendedKeyUsage=clientAuth\n")
     for name in ("node", "anna"):
-        openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", f"/CN={name}")
+        openssl("req", *new_key, "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", f"/CN={name}")
         openssl("x509", "-req", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial", "-days", "2", "-out", f"{name}.pem", "-extfile", f"{name}.ext")
     return directory
 

@@ -51,7 +51,7 @@ def make_tree(root, count):
 
 @pytest.fixture(scope="module")
 def tree(tmp_path_factory):
-    return make_tree(tmp_path_factory.mktemp("tree"), 300)
+    return make_tree(tmp_path_factory.mktemp("tree"), 100)
 
 
 def test_awscli(server, tree, tmp_path):

@@ -3,7 +3,6 @@
 import json
 import re
 import subprocess
-import time
 import urllib.request
 
 import pytest
@@ -39,14 +38,15 @@ def cluster(workspace, make_outside):
 
 @pytest.fixture
 def prometheus(workspace, cluster, request):
-    """Scrapes each second, with the rules that are shipped."""
+    """Scrapes each second, with the shipped rules. Their shortest delay is cut; promtool's tests check the real one."""
     directory = workspace / request.node.name
     directory.mkdir()
+    (directory / "rules.yaml").write_text(RULES.read_text().replace("for: 30s", "for: 8s"))
     port = free_ports(1)[0]
     targets = ", ".join(f'"127.0.0.1:{node.admin_port}"' for node in cluster.nodes)
     (directory / "prometheus.yaml").write_text(
         "global: {scrape_interval: 1s, evaluation_interval: 1s}\n"
-        f"rule_files: ['{RULES}']\n"
+        f"rule_files: ['{directory}/rules.yaml']\n"
         "scrape_configs:\n"
         f"  - {{job_name: rustfs-metadata, static_configs: [{{targets: [{targets}]}}]}}\n")
     log = open(directory / "log", "wb")
@@ -224,9 +224,7 @@ def test_a_real_prometheus_scrapes_and_calls_when_the_quorum_dies(cluster, prome
     killed = [leader, next(node for node in cluster.nodes if node is not leader)]
     for node in killed:
         node.kill()
-    began = time.monotonic()
     wait_until(lambda: {"MetadataNoLeader", "MetadataNodeDown"} <= prometheus.firing(), 90, prometheus.firing)
-    assert time.monotonic() - began > 20, "an alert of half a minute came at once"
     for node in killed:
         node.start()
     wait_until(lambda: prometheus.firing() == set(), 60, prometheus.firing)

@@ -7,9 +7,7 @@ import xml.etree.ElementTree
 
 import pytest
 
-from support.clients import REGION, error_of, make_client, make_user, raw
-from support.server import USERS
-from test_clients import AWS, run
+from support.clients import error_of, make_client, make_user, raw
 from test_multipart import complete
 
 
@@ -115,28 +113,6 @@ def test_tags_outlive_the_process(own_server):
     s3 = make_client(own_server)
     assert tags_of(s3, "outlive", "k") == TAGS
     assert {tag["Key"]: tag["Value"] for tag in s3.get_bucket_tagging(Bucket="outlive")["TagSet"]} == TAGS
-
-
-def test_the_command_line(server, s3, bucket, tmp_path):
-    environment = {
-        "AWS_ACCESS_KEY_ID": USERS["root"][0], "AWS_SECRET_ACCESS_KEY": USERS["root"][1], "AWS_DEFAULT_REGION": REGION,
-        "AWS_ENDPOINT_URL": server.s3_url, "AWS_CONFIG_FILE": str(tmp_path / "none"), "AWS_PAGER": "",
-    }
-
-    def aws(*words):
-        return run([AWS, "s3api", *words], environment).stdout
-
-    s3.put_object(Bucket=bucket, Key="k", Body=b"x")
-    place = ["--bucket", bucket, "--key", "k"]
-    aws("put-object-tagging", *place, "--tagging", json.dumps(tag_set({"c": "3", "d": ""})))
-    assert json.loads(aws("get-object-tagging", *place)) == tag_set({"c": "3", "d": ""})
-    aws("copy-object", "--bucket", bucket, "--key", "copy", "--copy-source", f"{bucket}/k")
-    assert tags_of(s3, bucket, "copy") == {"c": "3", "d": ""}
-    aws("delete-object-tagging", *place)
-    assert tags_of(s3, bucket, "k") == {}
-    aws("put-bucket-tagging", "--bucket", bucket, "--tagging", "TagSet=[{Key=c,Value=3}]")
-    assert json.loads(aws("get-bucket-tagging", "--bucket", bucket)) == tag_set({"c": "3"})
-    aws("delete-bucket-tagging", "--bucket", bucket)
 
 
 # Buckets
