@@ -154,7 +154,7 @@ final class TemporaryStateDirectory: Sendable {
     var sizes: [String: Int] {
         var sizes: [String: Int] = [:]
         for name in FileManager.default.subpaths(atPath: path) ?? [] {
-            sizes[name] = (try? FileManager.default.attributesOfItem(atPath: "\(path)/\(name)"))?[.size] as? Int
+            sizes[name] = try? byteCount(name)
         }
         return sizes
     }
