@@ -166,6 +166,13 @@ def test_the_runbooks_switch_promote_and_rejoin(own_sites):
     east[0].kill()
 
     refused(rejoin(cluster, east[0], west[0], "--site north"), "the node is in site north")
+    # A site that was given on the server's command line is known only from the old metadata.
+    east[0].site = None
+    cluster.write_configuration(east[0])
+    refused(runbook(cluster, "Rejoin each node", {
+        "/etc/rustfs-metadata/server.yaml": east[0].configuration_path, "/var/lib/rustfs-metadata": east[0].data,
+        "east.token": cluster.token(site="west", node=west[0]), **places}), "the node is in site east")
+    east[0].site = "east"
     listed = [succeeds(rejoin(cluster, node, west[0])) for node in east]
     assert "Lost changes: 1," in listed[0] and "object-created\tdocs\ttoo%20late" in listed[0]
     assert "in site east" in succeeds(rejoin(cluster, east[0], west[0]))

@@ -29,7 +29,7 @@ struct Rejoin: AsyncParsableCommand {
     @Option(help: ArgumentHelp("CA certificates (PEM) for verifying that endpoint.", valueName: "file"))
     var caFile: String?
 
-    @Option(help: ArgumentHelp("The node's site, if the server is started with --site.", valueName: "name"))
+    @Option(help: ArgumentHelp("The node's site, if it differs from the one that it had.", valueName: "name"))
     var site: String?
 
     mutating func run() async throws {

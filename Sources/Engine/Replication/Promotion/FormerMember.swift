@@ -30,6 +30,18 @@ package struct FormerMember: Sendable {
         (self.contents, self.cluster) = (contents, cluster)
     }
 
+    /// It has joined another cluster, and has not started since. It therefore has no state.
+    package var hasJustMoved: Bool {
+        if case .following(let departure) = contents.standing { departure.start == contents.startCount } else { false }
+    }
+
+    /// The site that its cluster has on record for it. - Returns: nil if none was named, or if the state cannot be read.
+    package func recordedSite() -> String? {
+        guard !hasJustMoved else { return nil }
+        let site = try? withWholeState { replay, _, _ in replay.machine.topology.profile(of: configuration.nodeID).site }
+        return site == MemberProfile.defaultSite ? nil : site
+    }
+
     /// Asks the members of the new cluster what it descends from. - Returns: nil if none answers.
     package func successions(of successor: ClusterID, members: [RaftNodeConfiguration.Node]) async -> [Succession]? {
         let caller = configuration.caller(contents.identity, in: successor, on: MultiThreadedEventLoopGroup.singleton.next())
@@ -45,11 +57,10 @@ package struct FormerMember: Sendable {
         return nil
     }
 
-    /// Lists the changes that this node has and the new cluster lacks. It applies the whole log to a copy of the state, because a
-    /// write may have been acknowledged by another node.
+    /// Applies the whole log to a copy of the state, because a write may have been acknowledged by another node.
     ///
-    /// - Returns: why the list may be incomplete or too long, in sentences.
-    package func listLostChanges(_ successions: [Succession], _ visit: ([ListedChange]) throws -> Void) throws -> [String] {
+    /// - Returns: nil if the node has no state.
+    private func withWholeState<Value>(_ body: (TailReplay, Genesis, RecoveredLog) throws -> Value) throws -> Value? {
         let store = try opening.makeStorage().open()
         defer {
             store.close()
@@ -57,34 +68,44 @@ package struct FormerMember: Sendable {
         }
         var replay = try TailReplay.onCopy(of: store, configuration)
         defer { replay.store.close() }
-        guard let genesis = replay.machine.state.genesis else { return [] }
+        guard let genesis = replay.machine.state.genesis else { return nil }
         let (log, recovered) = try configuration.openLog(of: contents.identity, isExpected: true)
         let last = recovered.lastIndex
         try replay.apply(through: last) { try log.entries(from: $0, through: last, byteCountMax: TailReplay.readByteCountMax) }
-        let applied = replay.machine.appliedIndex
-        var doubts = applied < last ? ["Entry \(applied.next) restores a snapshot. Changes from there on are not listed."] : []
-        var shared = genesis.index
-        if let succession = successions.first(where: { $0.predecessor == cluster }) {
-            shared = succession.lastSharedIndex(with: recovered.stored(applied: applied))
-            if shared < min(succession.fork.index, last) {
-                doubts.append("Changes up to entry \(succession.fork.index) may have been kept.")
+        return try body(replay, genesis, recovered)
+    }
+
+    /// Lists the changes that this node has and the new cluster lacks.
+    ///
+    /// - Returns: why the list may be incomplete or too long, in sentences.
+    package func listLostChanges(_ successions: [Succession], _ visit: ([ListedChange]) throws -> Void) throws -> [String] {
+        try withWholeState { replay, genesis, recovered in
+            let (applied, last) = (replay.machine.appliedIndex, recovered.lastIndex)
+            var doubts =
+                applied < last ? ["Entry \(applied.next) restores a snapshot. Changes from there on are not listed."] : []
+            var shared = genesis.index
+            if let succession = successions.first(where: { $0.predecessor == cluster }) {
+                shared = succession.lastSharedIndex(with: recovered.stored(applied: applied))
+                if shared < min(succession.fork.index, last) {
+                    doubts.append("Changes up to entry \(succession.fork.index) may have been kept.")
+                }
+            } else {
+                doubts.append("This node's cluster was promoted too. Changes from before that promotion are not listed.")
             }
-        } else {
-            doubts.append("This node's cluster was promoted too. Changes from before that promotion are not listed.")
-        }
-        guard shared < applied else { return doubts }
-        let reader = MetadataReader(replay.store.makeSnapshot(), tier: .all)
-        var request = ListChanges(after: CommitPosition(index: shared.rawValue, offset: .max))
-        if let start = try reader.changeHistory()?.start, start > CommitPosition(index: shared.next.rawValue, offset: 0) {
-            doubts.append("The change feed begins at entry \(start.index). Earlier changes are not listed.")
-            request.after = nil
-        }
-        while true {
-            let page = try reader.changes(request, upTo: applied.rawValue)
-            try visit(page.changes)
-            if page.isLast { return doubts }
-            request.after = page.end
-        }
+            guard shared < applied else { return doubts }
+            let reader = MetadataReader(replay.store.makeSnapshot(), tier: .all)
+            var request = ListChanges(after: CommitPosition(index: shared.rawValue, offset: .max))
+            if let start = try reader.changeHistory()?.start, start > CommitPosition(index: shared.next.rawValue, offset: 0) {
+                doubts.append("The change feed begins at entry \(start.index). Earlier changes are not listed.")
+                request.after = nil
+            }
+            while true {
+                let page = try reader.changes(request, upTo: applied.rawValue)
+                try visit(page.changes)
+                if page.isLast { return doubts }
+                request.after = page.end
+            }
+        } ?? []
     }
 
     /// Sets the metadata aside, and makes the directories those of a member of the successor that has no state yet.

@@ -34,13 +34,13 @@ package struct Rejoining: Sendable {
         let (lock, cluster, former) = try await threads.runIfActive { try open(configuration) }
         defer { withExtendedLifetime(lock) {} }
         let own = former.contents.identity
-        let movedAt: UInt64? = if case .following(let departure) = former.contents.standing { departure.start } else { nil }
+        let hasMoved = if case .following = former.contents.standing { true } else { false }
         // Until its first start after the move it has no state, and can be admitted again if it was removed meanwhile.
-        let current = movedAt == former.contents.startCount ? nil : former.cluster
+        let current = former.hasJustMoved ? nil : former.cluster
         let record = try await invitation.ask(id: own.node.rawValue, in: current, incarnation: own.incarnation, cluster)
         let joined = Rejoining(node: own.node.rawValue, cluster: record.cluster.rawValue, site: record.site)
         guard record.cluster != former.cluster else {
-            guard movedAt != nil || former.contents.isRemoved else {
+            guard hasMoved || former.contents.isRemoved else {
                 throw RaftNodeError.promotion(
                     "node \(own.node) already belongs to the cluster at that address, so there is nothing to rejoin")
             }
@@ -80,7 +80,7 @@ package struct Rejoining: Sendable {
             throw RaftNodeError.promotion("the configuration is not that of a cluster node: pass the node's own with --config")
         }
         let lock = try EngineOpening.lock(configuration)
-        let cluster = try Admission(configuration).resolved(configured)
+        var cluster = try Admission(configuration).resolved(configured)
         guard cluster.admission?.isReader != true else {
             throw RaftNodeError.promotion(
                 "a reader does not rejoin: empty its directory, and start it with a token of the new cluster")
@@ -88,7 +88,10 @@ package struct Rejoining: Sendable {
         let settings = try EngineOpening.settings(configuration, cluster)
         let found = try FormerMember(settings)
         if found.contents.isMoving { try found.finishMove() }
-        return (lock, cluster, try FormerMember(settings))
+        let former = try FormerMember(settings)
+        // The server may have had its site from the command line. Another site's token must not move the node there.
+        cluster.site = configured.site ?? former.recordedSite() ?? cluster.site
+        return (lock, cluster, former)
     }
 
     private mutating func listLostChanges(of former: FormerMember, _ successions: [Succession], in directory: String) throws {
