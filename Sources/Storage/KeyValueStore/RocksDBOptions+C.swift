@@ -83,6 +83,8 @@ import Glibc
         let limit = sysconf(CInt(_SC_OPEN_MAX))
         let count = options.openFileCount(descriptorCountMax: limit > 0 ? limit : .max, isReadOnly: access == .reading)
         unsafe rocksdb_options_set_max_open_files(native, CInt(clamping: count))
+        // With that limit, RocksDB opens at most 16 files at the start. By default it would start 15 threads per family for them.
+        unsafe rocksdb_options_set_max_file_opening_threads(native, 1)
         // RocksDB rounds the number up for each shard of its cache of open files, of which it has 64 otherwise.
         if count < 512 { unsafe rocksdb_options_set_table_cache_numshardbits(native, 2) }
     }
