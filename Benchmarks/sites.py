@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from arguments import amount, positive, scratch_directory, some_of
-from figures import MIB, ROOT, SERVER, Figures, load, say
+from figures import MIB, ROOT, SERVER, Figures, load, processor_seconds, say
 from object_load import ObjectLoad, object_load
 from support.balancing import HAProxy, add_s3_settings, drain_settings, ports_of, slow_disk
 from support.bodies import bodies
@@ -34,6 +34,8 @@ WAIT_SECONDS = 120
 BACKGROUND_RATE = 500
 OBJECT_BYTES, HOT_KEYS = 256, 1000
 REPLACE_AFTER_SECONDS = 5
+# One p99 says little on a shared machine, so each round compares this many pairs of turns.
+STANDBY_TURNS = 8
 # The bytes of each body, the number of bodies, and the clients that upload them.
 BODY_LOADS = ((256 * MIB, 1, 1), (16 * MIB, 16, 4), (MIB // 4, 512, 16))
 # The latency has recovered once it stays low for this many windows of one second.
@@ -157,29 +159,32 @@ class Bench:
     def standby(self) -> None:
         rate, seconds = self.options.rate, self.options.seconds
 
-        def p99_ms(standby: str) -> float:
-            # Each turn has a new cluster, because idle nodes would take processor time too.
-            with contextlib.ExitStack() as stack:
-                if standby == "yields":
-                    # A real standby has its own processors and disks. This is as close to that as one machine gets.
-                    memory = stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm"))
-                    sites = stack.enter_context(self.two_sites(west_directory=memory))
-                    sites.prefer_east()
-                    leader = sites.wait_for_leader()
-                else:
-                    leader = stack.enter_context(self.cluster() if standby == "is absent" else self.two_sites()).wait_for_leader()
-                found = [steady_writes(ports([leader]), rate, seconds)["p99_us"] / 1000 for _ in range(3)]
-            say(f"   p99 if the standby {standby}: {', '.join(f'{each:.1f}' for each in found)} ms")
-            return statistics.median(found)
+        def turn(cluster: Sites) -> dict[str, float]:
+            def spent() -> float:
+                return float(sum(processor_seconds(node.process.pid) for node in cluster.site("east")))
 
-        p99: dict[str, list[float]] = {"yields": [], "is absent": [], "competes": []}
-        for number in self.rounds:
-            for standby in reversed(p99) if number % 2 else p99:
-                p99[standby].append(p99_ms(standby))
-        self.figures.add("standby: p99 without it", statistics.median(p99["is absent"]), "ms")
-        for standby, target in (("yields", 1.1), ("competes", None)):
-            ratio = statistics.median(after / before for before, after in zip(p99["is absent"], p99[standby]))
-            self.figures.add(f"standby: relative p99 if it {standby}", ratio, "ratio", target)
+            leader, before = cluster.wait_for_leader(), spent()
+            found = steady_writes(ports([leader]), rate, seconds)
+            lag_seconds(leader, cluster.nodes)
+            return {"p50": found["p50_us"], "p99": found["p99_us"], "CPU per write": (spent() - before) * 1e6 / (rate * seconds)}
+
+        pairs = []
+        for _ in self.rounds:
+            # A real standby has its own processors and disks. This is as close to that as one machine gets.
+            with (
+                tempfile.TemporaryDirectory(dir="/dev/shm") as memory,
+                self.two_sites(west_directory=memory) as both,
+                self.cluster() as alone,
+            ):
+                both.prefer_east()
+                for number in range(STANDBY_TURNS):
+                    found = {cluster: turn(cluster) for cluster in ((alone, both) if number % 2 else (both, alone))}
+                    pairs.append((found[alone], found[both]))
+        for name in pairs[0][0]:
+            low, median, high = statistics.quantiles(after[name] / before[name] for before, after in pairs)
+            self.figures.add(f"standby: {name} without it", statistics.median(before[name] for before, _ in pairs), "µs")
+            title = f"standby: relative {name} (quartiles {low:.2f} and {high:.2f})"
+            self.figures.add(title, median, "ratio", 1.1 if name == "p99" else None)
 
     def lag(self) -> None:
         rate, lags = self.options.rate, []

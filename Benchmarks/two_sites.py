@@ -30,7 +30,7 @@ class TwoSites(Sites):
         for node in self.nodes:
             node.environment.update(self.detours["east"])
         command = [str(TOOLS / "far-link"), f"-round-trip={ROUND_TRIP_MS}ms", *east, *west]
-        self.link = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.link = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
         if not (self.link.stdout and self.link.stdout.readline()):
             raise RuntimeError("far-link did not start")
 
@@ -43,13 +43,13 @@ class TwoSites(Sites):
         return node
 
     def prefer_east(self) -> None:
-        """Leaves west only the processor time that others do not want."""
-        for node in self.site("west"):
-            process = Path(f"/proc/{node.process.pid}")
+        """Leaves west and the link only the processor time that others do not want."""
+        for pid in [self.link.pid, *(node.process.pid for node in self.site("west"))]:
+            process = Path(f"/proc/{pid}")
             for thread in (process / "task").iterdir():
                 with contextlib.suppress(ProcessLookupError):
                     os.sched_setscheduler(int(thread.name), os.SCHED_IDLE, os.sched_param(0))
-            # Each node has its own session, and many kernels share the time among sessions first.
+            # Each has its own session, and many kernels share the time among sessions first.
             if (process / "autogroup").exists():
                 # Only root may do this more than ten times a second.
                 time.sleep(0.2)
