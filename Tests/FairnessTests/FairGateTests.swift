@@ -107,6 +107,20 @@ struct FairGateTests {
         #expect(model.gate.figures.throttledCounts.isEmpty)
     }
 
+    @Test("Tenants that have nothing in flight do not make a flood look like a light load", arguments: [60, 500])
+    func occasionalTenants(count: Int) {
+        var model = Model([flood: 1000, small: 4])
+        for number in 0..<count {
+            guard let ticket = model.gate.enter(Tenant(.user, "\(number)"), at: model.now) else { continue }
+            model.gate.leave(ticket, after: nil, at: model.now)
+        }
+        model.run(milliseconds: 3000)
+        model.run(milliseconds: 1000)
+        #expect(model.gate.figures.tenantCount == count + 2)
+        #expect(model.slowest[small, default: .max] < 40)
+        #expect(model.gate.figures.utilization > 2)
+    }
+
     @Test("Busy tenants are served in proportion to their weights")
     func weights() {
         var model = Model([flood: 400, small: 400])

@@ -71,14 +71,14 @@ struct AdaptiveLimit: Sendable {
     func hasRoom(beside load: GateLoad) -> Bool { (value == settings.limitMax ? load.count : load.cost) < value }
 
     mutating func observe(_ load: GateLoad) {
-        peak = GateLoad(count: max(peak.count, load.count), cost: max(peak.cost, load.cost))
+        (peak.cost, peak.excessCount) = (max(peak.cost, load.cost), max(peak.excessCount, load.excessCount))
     }
 
     mutating func record(_ work: TimedWork, milliseconds: UInt64) {
         latencies[work.rawValue].add(milliseconds)
     }
 
-    mutating func advance(to now: UInt64, load: GateLoad, waitingCount: Int, tenantCount: Int) {
+    mutating func advance(to now: UInt64, load: GateLoad, waitingCount: Int) {
         let elapsed = now - windowStart
         guard elapsed >= Self.windowMilliseconds else { return }
         let isSilent = elapsed >= Self.silenceMilliseconds
@@ -87,7 +87,7 @@ struct AdaptiveLimit: Sendable {
 
         // A load is light if the gate could not lower it.
         let isAtMinimum = value == settings.limitMin && waitingCount > 0
-        if !isAtMinimum, peak.count > settings.limitMin + settings.guaranteedRequestCount * tenantCount { lightSince = now }
+        if !isAtMinimum, peak.excessCount > settings.limitMin { lightSince = now }
         var growth = 1 + Self.growthMax * Double(elapsed / Self.windowMilliseconds)
         var (shrinkage, demand) = (1.0, 0.0)
         for index in latencies.indices {
@@ -125,7 +125,9 @@ struct AdaptiveLimit: Sendable {
 struct GateLoad: Sendable {
     var count = 0
     var cost = 0
+    /// Of the whole node: the requests beyond what their tenants are guaranteed. The gate can hold back only those.
+    var excessCount = 0
 
-    mutating func add(cost: Int) { self = GateLoad(count: count + 1, cost: self.cost + cost) }
-    mutating func remove(cost: Int) { self = GateLoad(count: count - 1, cost: self.cost - cost) }
+    mutating func add(cost: Int) { (count, self.cost) = (count + 1, self.cost + cost) }
+    mutating func remove(cost: Int) { (count, self.cost) = (count - 1, self.cost - cost) }
 }

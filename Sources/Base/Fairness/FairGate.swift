@@ -101,6 +101,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         if age == 0 { slots[ticket.slot].fresh.remove(cost: ticket.cost) }
         slots[ticket.slot].load.remove(cost: ticket.cost)
         load.remove(cost: ticket.cost)
+        if slots[ticket.slot].load.count >= settings.guaranteedRequestCount { load.excessCount -= 1 }
         if waitingCount > 0 { admitWaiting() }
     }
 
@@ -113,7 +114,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         let periodCount = time / Self.periodMilliseconds - now / Self.periodMilliseconds
         now = time
         if periodCount > 0 { expire(keepingFresh: periodCount == 1) }
-        limit.advance(to: now, load: load, waitingCount: waitingCount, tenantCount: active.count)
+        limit.advance(to: now, load: load, waitingCount: waitingCount)
         guard waitingCount > 0 else { return }
         // First, so that nobody who has come within their share is refused.
         admitWaiting()
@@ -180,6 +181,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         slots[slot].load.add(cost: cost)
         slots[slot].fresh.add(cost: cost)
         load.add(cost: cost)
+        if slots[slot].load.count > settings.guaranteedRequestCount { load.excessCount += 1 }
         limit.observe(load)
         return GateTicket(slot: slot, cost: cost, admittedAt: now)
     }
@@ -224,7 +226,8 @@ package struct FairGate<Waiter: Sendable>: Sendable {
             let kept = keepingFresh ? slots[slot].fresh : GateLoad()
             slots[slot].load = kept
             slots[slot].fresh = GateLoad()
-            load = GateLoad(count: load.count + kept.count, cost: load.cost + kept.cost)
+            (load.count, load.cost) = (load.count + kept.count, load.cost + kept.cost)
+            load.excessCount += max(0, kept.count - settings.guaranteedRequestCount)
             guard kept.count == 0, slots[slot].queue.isEmpty, now - slots[slot].lastSeen >= Self.activeMilliseconds else {
                 continue
             }
