@@ -242,13 +242,13 @@ class Bench:
     def promotion(self) -> None:
         objects = max(1, self.options.objects // 10)
 
-        def once() -> tuple[float, float]:
+        def once(fault: signal.Signals) -> tuple[float, float]:
             with self.two_sites(objects) as cluster:
                 west = cluster.site("west")
                 command = ("site", "promote", "--survivors", ",".join(str(node.number) for node in west))
                 began = time.monotonic()
                 for node in cluster.site("east"):
-                    node.kill()
+                    node.process.send_signal(fault)
                 # Even the preview is refused until the survivors miss their leader.
                 insist(lambda: cluster.run(*command, node=west[0]))
                 cluster.run(*command, "--accept-loss", node=west[0])
@@ -258,9 +258,11 @@ class Bench:
                 wait_for_voters(cluster, west)
                 return serving, time.monotonic() - began
 
-        serving, voting = zip(*(once() for _ in self.rounds))
-        self.add_worst(f"promotion with {objects:,} objects: from the loss until it serves", serving, "s", 30)
-        self.add_worst("promotion: from the loss until all three vote", voting, "s")
+        # Voters that hang refuse no connection, so every question to them has to time out.
+        for name, fault in (("killed", signal.SIGKILL), ("hanging", signal.SIGSTOP)):
+            serving, voting = zip(*(once(fault) for _ in self.rounds))
+            self.add_worst(f"promotion with {objects:,} objects, voters {name}: from the loss until it serves", serving, "s", 30)
+            self.add_worst(f"promotion, voters {name}: from the loss until all three vote", voting, "s")
 
     def spare(self) -> None:
         def once(kills_leader: bool) -> float:

@@ -1,10 +1,12 @@
 """Between the nodes: a secret or certificates, and strangers at the peers' port."""
 
 import os
+import signal
 import socket
 import struct
 import subprocess
 import threading
+import time
 
 import pytest
 
@@ -177,6 +179,17 @@ def test_a_node_with_another_secret_or_none_stays_outside_and_learns_nothing(own
     assert "address=unknown" not in leader.log()
     restart(cluster, odd, **own)
     cluster.wait_until_equal()
+
+
+def test_a_node_that_stops_does_not_wait_for_the_tls_farewell_of_a_peer_that_hangs(own_cluster):
+    cluster = own_cluster().start()
+    leader = cluster.wait_for_leader()
+    hanging, leaving = (node for node in cluster.nodes if node is not leader)
+    hanging.process.send_signal(signal.SIGSTOP)
+    began = time.monotonic()
+    assert leaving.stop() == 0
+    # NIOSSL's default is five seconds, on each of two event loops.
+    assert time.monotonic() - began < 9
 
 
 def test_a_cluster_gets_a_secret_and_another_one_by_rolling_restarts_and_no_request_fails(own_cluster, tmp_path):

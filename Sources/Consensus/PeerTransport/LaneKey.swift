@@ -32,7 +32,7 @@ package struct LaneKey: Sendable {
         // Makes both ends require a certificate. `verify` takes the place of the roots.
         configuration.certificateVerification = .noHostnameVerification
         configuration.trustRoots = .certificates([])
-        context = try NIOSSLContext(configuration: configuration)
+        context = try NIOSSLContext.forPeers(configuration)
     }
 
     func clientHandler() throws -> NIOSSLClientHandler {

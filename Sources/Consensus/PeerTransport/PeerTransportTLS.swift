@@ -68,14 +68,14 @@ extension PeerTransportTLS {
             clients = try keys.map { key in
                 var client = Self.preSharedKeyConfiguration
                 client.pskClientProvider = { _ in PSKClientIdentityResponse(key: key.bytes, identity: key.name) }
-                return try NIOSSLContext(configuration: client)
+                return try NIOSSLContext.forPeers(client)
             }
             var server = Self.preSharedKeyConfiguration
             server.pskServerProvider = { context in
                 guard let key = keys.first(where: { $0.name == context.clientIdentity }) else { throw UnknownPeerKey() }
                 return PSKServerIdentityResponse(key: key.bytes)
             }
-            self.server = try NIOSSLContext(configuration: server)
+            self.server = try NIOSSLContext.forPeers(server)
             laneKey = try LaneKey()
         } catch {
             throw .unusableSecret(reason: "\(error)")
@@ -90,6 +90,15 @@ extension PeerTransportTLS {
         configuration.maximumTLSVersion = .tlsv12
         configuration.cipherSuites = "ECDHE-PSK-CHACHA20-POLY1305"
         return configuration
+    }
+}
+
+extension NIOSSLContext {
+    static func forPeers(_ configuration: TLSConfiguration) throws -> NIOSSLContext {
+        var configuration = configuration
+        // A peer that hangs never answers close_notify, and a node that stops waits for its connections to close.
+        configuration.shutdownTimeout = .milliseconds(500)
+        return try NIOSSLContext(configuration: configuration)
     }
 }
 
@@ -140,8 +149,8 @@ extension PeerTransportTLS {
         // A dialler may come from any address; its certificate must be of one of the authorities.
         server.certificateVerification = .noHostnameVerification
         do {
-            clients = [try NIOSSLContext(configuration: client)]
-            self.server = try NIOSSLContext(configuration: server)
+            clients = [try NIOSSLContext.forPeers(client)]
+            self.server = try NIOSSLContext.forPeers(server)
         } catch {
             throw .unusableTLSFile(path: keyFile, reason: "it does not match the certificate in \(certificateFile)")
         }
