@@ -59,6 +59,19 @@ import Testing
         #expect(try lost(harness) == [3])
     }
 
+    @Test(
+        "An upload cannot be completed with a lost part, until that is recovered or uploaded again", arguments: [false, true])
+    func lostPart(isRecovered: Bool) throws {
+        var harness = try ApplyHarness(.unversioned)
+        let upload = try harness.begin()
+        try harness.make(Sample.part(upload, 1, Sample.stored(1)))
+        try harness.promote(lacking: [Sample.bodyID(1)])
+        #expect(try harness.refusal(Sample.complete(upload, [1])) == .invalidPart)
+        try harness.make(isRecovered ? .recoverBodies([Sample.bodyID(1)]) : Sample.part(upload, 1, Sample.stored(2)))
+        try harness.make(Sample.complete(upload, [1]))
+        #expect(try lost(harness).isEmpty)
+    }
+
     @Test("Every version and part that needs a lost body is reported", arguments: [false, true])
     func report(isShared: Bool) throws {
         var harness = try ApplyHarness(.enabled)

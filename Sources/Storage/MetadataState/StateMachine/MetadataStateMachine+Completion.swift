@@ -21,6 +21,12 @@ extension MetadataStateMachine {
         }
         let parts = try loadParts(of: uploadID, writer)
         let chosen = try Self.choose(request.parts, from: parts)
+        for part in chosen {
+            guard case .stored(let id) = part.record.location else { continue }
+            if try writer.read(KeySchema.lost(id), in: KeySchema.system, UInt64.decode) != nil {
+                throw .refused(.invalidPart, "part \(part.number) was lost in a promotion; upload it again")
+            }
+        }
         let size = chosen.reduce(0) { $0 + $1.record.size }
         if let expected = request.expectedSize, expected != size {
             throw .refused(.invalidArgument, "the object's size is not the one given")
