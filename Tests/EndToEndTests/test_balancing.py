@@ -154,6 +154,8 @@ def test_a_leader_with_a_slow_disk_steps_aside_once(own_sites, haproxy, disk):
     status = json.loads(cluster.run("autopilot", "status", "--output", "json"))
     assert status["slow_node"] == 1
     assert sum("leadership" in decision["text"] for decision in status["decisions"]) == 1, status
+    cluster.run("autopilot", "pause")
+    proxy.wait_for([1, 2, 3])
 
 
 class Writers:

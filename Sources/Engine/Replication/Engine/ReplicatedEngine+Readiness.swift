@@ -10,7 +10,8 @@ extension ReplicatedEngine {
         let isMember = status.state == .ready || status.state == .recovering
         readiness.hasState = isMember && status.applied.index > 0 && !status.store.health.isWithheld
         readiness.isDraining = status.isDraining
-        readiness.isMarkedSlow = status.isMarkedSlow
+        // The mark outlasts a repair, and a rolling restart waits for readiness.
+        readiness.isMarkedSlow = status.isMarkedSlow && status.autopilot?.state != .paused
         readiness.lagMilliseconds = status.lagMilliseconds ?? 0
         let ready = status.peers.filter { $0.id != status.node && $0.vitals?.isReady == true && !$0.isDraining }
         let site = status.topology.profile(of: node.identity.node).site
