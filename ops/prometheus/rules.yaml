@@ -123,7 +123,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has restarted itself"
           description: >-
-            It ran out of disk space or file descriptors, and resumed once they were available again. The log shows the cause.
+            It ran out of disk space or file descriptors, took part in a promotion, or is a reader that had to join again.
+            The log shows the cause.
             See docs/operations/stop-and-restart.md#when-storage-fails
 
       - alert: MetadataBodiesMissing
