@@ -130,6 +130,34 @@ struct AutopilotTests {
         try cluster.expectRefusal(of: .switchSite("west"), .conflict, "no response from node 6")
     }
 
+    @Test("A switch does not undo a plan with voters in several sites")
+    func switchOfSpreadVoters() throws {
+        let cluster = try TestCluster.east(learners: ["west", "west", "west"])
+        try cluster.change(.setPlan(TestCluster.quickPlan(["east": 1, "west": 2])))
+        try cluster.run { history(cluster) == [.promote] && !cluster.leadersConfiguration.isJoint }
+        try cluster.awaitLeader()
+        try cluster.expectRefusal(of: .switchSite("west"), .conflict, "several sites (east, west)")
+    }
+
+    @Test("A switch without a leader is soon refused, and does not happen when one returns")
+    func switchWithoutLeader() throws {
+        let cluster = try TestCluster.east(learners: ["west", "west", "west"])
+        let standby = cluster[4]
+        cluster.isolated = [NodeID(1), NodeID(2), NodeID(3)]
+        try cluster.run { standby.replica?.local.core.leader == nil }
+        let command = cluster.token()
+        standby.handle(
+            .ask(command, .switchSite("west"), deadline: cluster.now.adding(milliseconds: 3_600_000)), at: cluster.now)
+        cluster.run(milliseconds: 9000)
+        #expect(standby.commands[command] == nil)
+        cluster.run(milliseconds: 2000)
+        #expect(standby.commands[command] == .refused(.notLeader(nil)))
+        cluster.isolated = []
+        try cluster.awaitLeader()
+        cluster.run(milliseconds: 2000)
+        #expect(cluster.leadersConfiguration.voters.map(\.rawValue) == [1, 2, 3])
+    }
+
     @Test("The leadership moves to the preferred site, and an operator can overrule the plan only during a pause")
     func leaderSites() throws {
         let cluster = try TestCluster.east(learners: ["west"])

@@ -169,7 +169,7 @@ struct JoinTests {
         #expect(sizes.count == 1)
         #expect(leader.replica?.local.members.count == 3)
         #expect(cluster.leadersTopology.assigned == [4...6])
-        try cluster.expectRefusal(of: .add(NodeID(5), address: [65]), .conflict, "needs a new id")
+        try cluster.expectRefusal(of: .add(NodeID(5), address: [65]), .conflict, "needs a new id, well above 6")
         try cluster.expectSound()
     }
 

@@ -62,6 +62,8 @@ struct Commands: Sendable {
     /// Operators are few; more at a time are refused.
     private static let askedCountMax = 64
     private static let servedCountMax = 256
+    /// Longer than an election. By then the operator may have given up, and must not be surprised when a leader returns.
+    private static let leaderWaitMillisecondsMax: UInt64 = 10_000
 
     private var asked: [Asked] = []
     private var served: [Served] = []
@@ -141,6 +143,8 @@ struct Commands: Sendable {
             }
             switch entry.state {
             case .here: break
+            case .waiting where local.core.leader == nil && hasWaitedForLeader(entry, at: local.now):
+                complete(entry.token, .refused(.notLeader(nil)), &local)
             case .waiting: give(entry.token, &local)
             case .sent(var sent):
                 if let lostAt = sent.lostAt {
@@ -153,6 +157,11 @@ struct Commands: Sendable {
                 }
             }
         }
+    }
+
+    /// Scripts may rely on the commands of earlier releases to wait for their whole timeout.
+    private func hasWaitedForLeader(_ entry: Asked, at now: ClockReading) -> Bool {
+        entry.command.needsSites && now.milliseconds(since: entry.since) >= Self.leaderWaitMillisecondsMax
     }
 
     private func lateOutcome(_ entry: Asked, _ transfer: inout LeadershipTransfer) -> CommandOutcome {

@@ -9,7 +9,9 @@ extension LocalNode {
     func objection(toVoter node: NodeID) -> CommandRefusal? {
         if topology.isReader(node) { return .because(.conflict, "node \(node) is a reader, and readers never vote") }
         guard topology.wasAssigned(node), members.member(node) == nil else { return nil }
-        return .because(.conflict, "the id \(node) belonged to a node that has left; a new node needs a new id")
+        let greatest = max(topology.assigned.last?.upperBound ?? 0, members.last?.node.rawValue ?? 0)
+        return .because(
+            .conflict, "the id \(node) belonged to a node that has left; a new node needs a new id, well above \(greatest)")
     }
 
     /// Refuses an operator's choice that the autopilot would only undo.
@@ -34,6 +36,13 @@ extension LocalNode {
 
     /// As many of the site's members as there are voters now: healthy ones first, and spread over the zones.
     func chooseVoters(in site: String) throws(CommandRefusal) -> [NodeID] {
+        // Votes in one site would no longer protect acknowledged writes against the loss of a site.
+        if let sites = topology.plan?.sites, sites.count > 1 {
+            throw .because(
+                .conflict,
+                "cannot switch: the plan has voters in several sites (\(sites.joined(separator: ", "))); "
+                    + "change its leader sites to move the leader, or its voters to move the votes")
+        }
         let current = core.configuration.voters
         try requireMembers(current.count, in: site, to: "switch")
         var candidates = possibleVoters(in: site)
