@@ -17,6 +17,8 @@ package enum ReplicaEvent: Sendable {
     case refused(NodeIdentity)
     /// The node that was reached at the peer's address turned this node away.
     case refusedBy(NodeID, MessageRefusal)
+    /// A member of some cluster has dialled this node's id, and expected another disk.
+    case mistaken
     /// Most peers turn this node away: it was removed.
     case turnedAway
     /// Messages to the peer are being lost.

@@ -25,6 +25,8 @@ package struct ReplicaSettings: Sendable {
     package var autopilot = AutopilotSettings()
     /// This node's site and zone. Nil: none is configured, and the recorded ones stay.
     package var profile: MemberProfile?
+    /// How long empty nodes wait before they found a cluster, in case members of an existing one dial them.
+    package var bootstrapWaitMilliseconds: UInt64 = 0
     /// A node whose state is older than this is not ready.
     package var lagMillisecondsMax: UInt64 = 2000
 

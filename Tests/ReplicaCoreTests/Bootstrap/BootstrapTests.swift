@@ -29,6 +29,20 @@ struct BootstrapTests {
         try cluster.expectSound()
     }
 
+    @Test("Empty nodes wait for members elsewhere, and found nothing if one has dialled", arguments: [false, true])
+    func membersElsewhere(isDialled: Bool) throws {
+        var settings = TestCluster.settings
+        settings.bootstrapWaitMilliseconds = 1000
+        let cluster = TestCluster()
+        for id: UInt64 in 1...3 {
+            try cluster.add(TestNode(NodeID(id), incarnation: 100 + id, configured: Self.configured, settings: settings))
+        }
+        cluster.run(milliseconds: 900)
+        if isDialled { cluster[2].handle(.mistaken, at: cluster.now) }
+        cluster.run(milliseconds: 2000)
+        #expect(cluster.nodes.allSatisfy { (Self.genesis($0) == nil) == isDialled })
+    }
+
     @Test("As long as one configured node is not heard from nothing is founded, and the state says who is missing")
     func missing() throws {
         let cluster = TestCluster()

@@ -39,6 +39,7 @@ extension LocalNode {
     private mutating func receive(_ report: BootstrapReport, from sender: NodeIdentity) {
         switch phase {
         case .bootstrapping(var bootstrap):
+            if case .empty = report.state, listensForMembers() { return }
             let before = bootstrap.report
             let state = bootstrap.state
             let decision = bootstrap.receive(report, from: sender)
@@ -64,6 +65,18 @@ extension LocalNode {
     /// A member knows another disk under this node's id, so a cluster exists.
     mutating func learnOfCluster(from member: NodeID) {
         if soleFounder == nil { waitToBeAdded() } else { heard(.cluster, of: member) }
+    }
+
+    /// All configured nodes may have lost their disks, while the cluster lives on in members that joined later.
+    mutating func wasMistaken() {
+        if case .bootstrapping = phase, soleFounder == nil { waitToBeAdded() }
+    }
+
+    /// Gives such members time to dial. Nobody can found before this node has taken the others' reports, which they repeat.
+    private mutating func listensForMembers() -> Bool {
+        let since = listensSince ?? now
+        listensSince = since
+        return now.milliseconds(since: since) < settings.bootstrapWaitMilliseconds
     }
 
     private mutating func waitToBeAdded() {

@@ -53,6 +53,8 @@ package struct LocalNode: Sendable {
     var clocks = MemberClocks()
     /// The driver has told what the wall clock says.
     var hasWallClock = false
+    /// When this empty node first heard of another one.
+    var listensSince: ClockReading?
     /// A node that is about to become a member.
     private(set) var newcomer: ConfiguredNode?
     /// Since when others say that this node is no member, while no leader speaks to it.

@@ -92,6 +92,7 @@ package struct Replica: Sendable {
             local.core.connectionLost(to: node)
         case .refused(let identity): local.peers.refuse(identity, at: local.now)
         case .refusedBy(let node, let refusal): local.refused(refusal, by: node)
+        case .mistaken: local.wasMistaken()
         case .turnedAway: local.doubtMembership()
         case .unreachable(let node): local.core.reportUnreachable(node)
         case .propose(let proposal) where local.store.isWithheld:
@@ -368,7 +369,8 @@ package struct Replica: Sendable {
             local.effects.append(.completeRead(request.token, isServed ? .ready(local.applied) : .failed(.stopped(reason))))
         case .command(let token, _), .ask(let token, _, _):
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))
-        case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .turnedAway, .unreachable, .logWritten,
+        case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .mistaken, .turnedAway, .unreachable,
+            .logWritten,
             .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
             .wallClock, .observed, .logSpace, .halt, .confirmPromotion,

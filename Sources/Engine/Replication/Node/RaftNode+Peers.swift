@@ -65,6 +65,10 @@ extension RaftNode: PeerTransportDelegate {
 
     package func refused(_ peer: PeerIdentity, reason: PeerRefusal) {
         handle(.refused(NodeIdentity(NodeID(peer.node), Incarnation(peer.incarnation))))
+        if reason == .notThisIncarnation, peer.cluster != nil {
+            handle(.mistaken)
+            actSoon()
+        }
     }
 
     package func refused(by node: UInt64, reason: PeerRefusal) {

@@ -130,6 +130,8 @@ package enum EngineOpening {
                 site: cluster.site ?? MemberProfile.defaultSite, zone: cluster.zone ?? "",
                 role: cluster.admission?.isReader == true ? .reader : .member)
         }
+        // Another site may have outlived all the nodes in the list. Its members dial them at least this often.
+        if cluster.site != nil { node.replica.bootstrapWaitMilliseconds = UInt64(node.transport.retryMillisecondsMax) + 500 }
         let (election, heartbeat) = (cluster.electionTimeout.milliseconds, cluster.heartbeatInterval.milliseconds)
         // Half of the shortest time that is counted in ticks, so that none of them is far off.
         let tick = max(1, min(10, heartbeat))
