@@ -107,7 +107,7 @@ def test_bad_tokens_and_foreign_directories_are_refused_and_change_nothing(own_s
     node = cluster.applicant()
     good = node.token_path.read_text()
     for token, words in [
-        (expired, "expired"), (revoked["token"], "revoked"), (foreign, "another cluster"), (good[:-9], "does not contain a join token"),
+        (expired, "expired"), (revoked["token"], "revoked"), (foreign, "another cluster"), (good[:-9], "a whole join token"),
         (cluster.token(site="west").read_text(), "west"), (member.token_path.read_text(), "reached its limit"),
     ]:
         node.token_path.write_text(token)

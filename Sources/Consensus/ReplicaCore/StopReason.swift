@@ -30,7 +30,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .reopening: "it is restarting to continue a promotion"
         case .superseded(let id):
             "its cluster was superseded by cluster \(id): "
-                + "stop this node and run `rustfs-metadata rejoin` (docs/operations/sites.md)"
+                + "stop this node and run `rustfs-metadata rejoin`, or empty its directory if it is a reader (docs/operations/sites.md)"
         }
     }
 }

@@ -69,7 +69,9 @@ extension BodyKeeper {
     }
 
     static func isStop(_ error: any Error) -> Bool {
-        if case ObjectDataStoreError.closed = error { true } else { error is CancellationError }
+        // Installing a snapshot closes the old store under its readers.
+        if case MetadataReadError.failed(let failure) = error, failure.code == .unavailable { return true }
+        return if case ObjectDataStoreError.closed = error { true } else { error is CancellationError }
     }
 
     // MARK: References and files

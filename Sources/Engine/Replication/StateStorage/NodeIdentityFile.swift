@@ -176,7 +176,7 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
         case .removed(let directory, let node, let cluster):
             "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used. After a promotion, keep this mx_path while `site lost` lists objects (docs/operations/lost-bodies.md)"
         case .superseded(let directory, let cluster, let successor):
-            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster, or `rustfs-metadata reinstate` if it is gone for good. See docs/operations/sites.md"
+            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster, or `rustfs-metadata reinstate` if it is gone for good. A reader needs an empty directory instead. See docs/operations/sites.md"
         }
     }
 }

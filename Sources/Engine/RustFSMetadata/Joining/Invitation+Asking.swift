@@ -78,7 +78,9 @@ extension ClusterConfiguration.Invitation {
             let text: String
             do { text = try SavedFile(path, byteCountMax: 4096).text() } catch { throw JoinFailure("'\(path)' \(error)") }
             guard let secret = JoinSecret(parsing: text.withoutSurroundingSpace) else {
-                throw JoinFailure("'\(path)' does not contain a join token; create one with `rustfs-admin autopilot token`")
+                throw JoinFailure(
+                    "'\(path)' must contain a whole join token and nothing else; create one with `rustfs-admin autopilot token`"
+                )
             }
             return secret
         }

@@ -83,7 +83,7 @@ package struct Rejoining: Sendable {
         var cluster = try Admission(configuration).resolved(configured)
         guard cluster.admission?.isReader != true else {
             throw RaftNodeError.promotion(
-                "a reader does not rejoin: empty its directory, and start it with a token of the new cluster")
+                "a reader does not rejoin: empty its directory, and let it join through a node of the new cluster")
         }
         let settings = try EngineOpening.settings(configuration, cluster)
         let found = try FormerMember(settings)
