@@ -200,7 +200,8 @@ paths:
       description: |
         The node that receives the request writes the file on its own machine, as the user that it runs as. It first waits until
         it has every write that was acknowledged before the request, and responds once it has started writing. Without a leader,
-        the response is 503 with the code `NoLeader`, unless `consistency` is `eventual`.
+        the response is 503 with the code `NoLeader`, unless `consistency` is `eventual`. A node that has not received
+        any metadata yet answers 503 with `NoState`.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -1304,6 +1305,7 @@ components:
             - MalformedRequest
             - MethodNotAllowed
             - NoLeader
+            - NoState
             - NoSuchAccount
             - NoSuchBucket
             - NoSuchClaim
@@ -1666,7 +1668,7 @@ components:
         stage: { type: string, enum: [preview, under_way, done] }
         promoted: { type: boolean, description: "The stage is done." }
         survivors: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
-        excluded: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "Nodes that respond but were not named. They will be superseded." }
+        excluded: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "Members other than readers that respond but were not named. They will be superseded." }
         founder: { $ref: "#/components/schemas/NodeID" }
         last_index: { type: integer }
         last_entry_time: { type: string }

@@ -347,6 +347,8 @@ def test_survivors_take_their_metadata_back_if_the_founder_dies_before_they_have
         crash_and_start(node)
         assert node.status()["applied_index"] == 0
     sole, follower = others
+    backup = ("metadata", "snapshot", "create", "--path", str(cluster.directory / "empty"), "--consistency", "eventual")
+    refused(rustfs_admin(*backup, node=sole), "has not received")
     follower.kill()
     promote_when_possible(sole, str(sole.number))
     assert request(sole, "GET", "/docs/kept").body == b"kept"

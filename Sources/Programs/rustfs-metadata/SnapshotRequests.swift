@@ -25,6 +25,11 @@ struct SnapshotRequests: SnapshotAdministration {
         backup.skipsClaim = request.withoutClaim ?? false
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
         if request.consistency != .eventual { try await awaitNewestState() }
+        if engine.administration != nil, (try? await engine.view(.eventual))?.applied.index == 0 {
+            throw AdminError(
+                .serviceUnavailable, "NoState",
+                "This node has not received its cluster's metadata yet, so nothing was written. Use another node.")
+        }
         do throws(BackupError) {
             try await exporter.start(backup)
         } catch {

@@ -206,7 +206,12 @@ struct PromotionTests {
         #expect(try judge(ids(5, 6), frozen(5, with: made.survivors), follower).step == .follow(ids(5), made))
     }
 
-    @Test("Promoting a tentative cluster again does not stop the original one, if that has recovered")
+    @Test("The operator is told of members that answer and were left out, but not of readers")
+    func leftOut() throws {
+        #expect(try judge(ids(4, 5), report(4), report(5), report(6), report(7)).excluded == ids(6))
+    }
+
+    @Test("Promoting a tentative cluster again is refused if the original one has recovered, or a rival serves")
     func secondAttempt() throws {
         let first = succession(members(4, 5, 6))
         var sole = tentative(5, by: first)
@@ -221,6 +226,13 @@ struct PromotionTests {
         (founder.successions, follower.successions) = ([inherited, second], [inherited, second])
         #expect(try judge(ids(5, 6), founder, follower, report(1)).step == .confirm(second))
         #expect(throws: PromotionRefusal.leaderReturned(NodeID(1))) { try judge(ids(5, 6), founder, follower, oldLeader) }
+
+        var rival = promoted(1, by: succession(members(1), to: 55))
+        rival.leader = NodeID(1)
+        #expect(throws: PromotionRefusal.rivalServes(NodeID(1))) { try judge(ids(5), sole, rival) }
+        #expect(throws: PromotionRefusal.rivalServes(NodeID(1))) { try judge(ids(5, 6), founder, follower, rival) }
+        founder.ignored = [ClusterID(55)]
+        #expect(try judge(ids(5, 6), founder, follower, rival).step == .confirm(second))
     }
 
     @Test("A tentative node yields to another promotion of its predecessor, and to no other")

@@ -37,7 +37,15 @@ struct TentativeTests {
 
         try cluster.add(TestNode(NodeID(2), incarnation: 102, configured: [], settings: settings))
         cluster[2].handle(.bodies(BodyReport(missingCount: 1, missingByteCount: 9, index: LogIndex(.max))), at: cluster.now)
+        var earlyReads: [RequestToken] = []
+        try cluster.run {
+            if cluster[2].replica?.local.genesis != nil { return true }
+            earlyReads.append(cluster.read(.linearizable, on: cluster[2]))
+            return false
+        }
         cluster.run(milliseconds: 3 * plan.reapAfter)
+        try cluster.run { earlyReads.allSatisfy { cluster[2].reads[$0] != nil } }
+        #expect(earlyReads.allSatisfy { if case .failed? = cluster[2].reads[$0] { true } else { false } })
         #expect(founder.replica?.local.isTentative == true)
         for _ in 0..<3 {
             founder.handle(.confirmPromotion, at: cluster.now)

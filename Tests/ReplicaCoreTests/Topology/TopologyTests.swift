@@ -15,7 +15,7 @@ struct TopologyTests {
         .admit(NodeID(3), MemberProfile(role: .reader), tokenHash: token.hash, isAssigned: true),
         .setProfile(NodeID(3), MemberProfile(site: "west", zone: "b")), .markSlow(NodeID(2), milliseconds: 9),
         .record(decision),
-        .chooseVoters, .amendPlan(from: nil, to: Plan(voters: ["north": 1])),
+        .chooseVoters, .amendPlan(from: nil, to: Plan(voters: ["north": 1])), .abandon(ClusterID(8)), .abandon(ClusterID(8)),
     ]
 
     @Test("Changes count from the entry's time, keep a node's role, and survive a restart")
@@ -26,6 +26,7 @@ struct TopologyTests {
         var topology = bench.machine.topology
         #expect(report.topology == topology)
         #expect(topology.plan?.sites == ["east", "west"])
+        #expect(topology.abandoned == [ClusterID(8)])
         #expect(topology.pausedUntil == UInt64.max)
         #expect(topology.tokens.map(\.expiresAt) == [105])
         #expect(topology.slowNode(at: 108) == NodeID(2))

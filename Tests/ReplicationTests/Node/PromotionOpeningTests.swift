@@ -140,6 +140,35 @@ struct PromotionOpeningTests {
         }
     }
 
+    @Test("A follower that has arrived can abandon a later promotion, and one that is still moving cannot")
+    func abandoning() throws {
+        try survivor.file.record(.following(departure))
+        #expect(throws: RaftNodeError.self) { try survivor.file.reinstate(ignoring: ClusterID(99)) }
+        try survivor.open()
+        #expect(throws: RaftNodeError.self) { try survivor.file.reinstate(ignoring: nil) }
+        try survivor.file.reinstate(ignoring: ClusterID(99))
+        let identity = try #require(try survivor.file.load())
+        #expect(identity.ignored == [ClusterID(99)] && identity.standing == .following(departure))
+    }
+
+    @Test("Rejoin does not apply the old log to a snapshot whose installation was interrupted")
+    func interruptedInstallation() throws {
+        do {
+            var bench = try StateBench(survivor.directory)
+            defer { bench.store.close() }
+            try bench.apply(.raiseVersion(.sites), term: Term(3))
+            try bench.store.flush()
+        }
+        let member = try FormerMember(
+            ReplicatedEngineConfiguration(node: survivor.configuration, objectDataPath: survivor.directory.path))
+        var count = 0
+        #expect(
+            try member.listLostChanges([made]) { count += $0.count } == [
+                "Changes up to entry \(made.fork.index) may have been kept."
+            ])
+        #expect(count == 0)
+    }
+
     @Test("A recalled follower has its store and its log again")
     func returning() throws {
         try survivor.file.record(.following(departure))

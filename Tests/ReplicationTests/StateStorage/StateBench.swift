@@ -50,9 +50,9 @@ struct StateBench {
     var index: LogIndex { machine.appliedIndex }
 
     @discardableResult
-    mutating func apply(_ command: Command) throws -> ApplyReport {
+    mutating func apply(_ command: Command, term: Term = Term(2)) throws -> ApplyReport {
         let transaction = store.makeTransaction()
-        let report = try machine.apply([Entry(index: index.next, term: Term(2), payload: command.encoded())], in: transaction)
+        let report = try machine.apply([Entry(index: index.next, term: term, payload: command.encoded())], in: transaction)
         try store.commit(transaction, durability: .buffered)
         return report
     }

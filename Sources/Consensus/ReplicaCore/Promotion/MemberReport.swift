@@ -32,7 +32,9 @@ package struct MemberReport: Hashable, Sendable {
 
     package init(_ local: LocalNode, standing: Standing, ignored: [ClusterID] = [], at now: ClockReading) {
         self.init(local.identity, cluster: local.cluster)
-        (self.standing, self.ignored, isTentative) = (standing, ignored, local.isTentative)
+        (self.standing, isTentative) = (standing, local.isTentative)
+        let recorded = local.topology.abandoned.filter { !ignored.contains($0) }
+        self.ignored = Array((recorded + ignored).suffix(Topology.predecessorCountMax))
         version = local.version
         end = LogEnd(term: local.core.term(at: local.core.lastIndex) ?? .zero, index: local.core.lastIndex)
         if case .frozen(_, let recorded) = standing { end = recorded }

@@ -27,7 +27,7 @@ package struct Promotion: Sendable {
     package private(set) var founder: MemberReport
     /// Every quorum includes a survivor.
     package private(set) var keepsAcknowledgedWrites = false
-    /// Members that answer, and are no survivors.
+    /// Members other than readers that answer, and are no survivors.
     package private(set) var excluded: [NodeID] = []
 
     /// - Parameter others: of those in `own.members` that have answered, and of the former members if `own` is tentative.
@@ -85,7 +85,7 @@ package struct Promotion: Sendable {
         }
         founder = try Self.founder(among: reports)
         if founder.isTentative { try Self.requireOutage(before: founder, all) }
-        excluded = members.map(\.node).filter { !nodes.contains($0) }.sorted()
+        excluded = members.map(\.node).filter { !nodes.contains($0) && !own.readers.contains($0) }.sorted()
         let lost = newest.configuration.members.filter { !nodes.contains($0) }
         // A tentative cluster does not know what its own promotion has lost.
         keepsAcknowledgedWrites =
@@ -149,6 +149,11 @@ package struct Promotion: Sendable {
 
     /// A tentative cluster may descend from another tentative one, so none of its predecessors need be superseded yet.
     private static func requireOutage(before tentative: MemberReport, _ all: [MemberReport]) throws(PromotionRefusal) {
+        let line: [ClusterID?] = tentative.successions.map(\.predecessor) + [tentative.cluster]
+        for other in all where other.leader != nil && !other.isTentative && !line.contains(other.cluster) {
+            guard let made = other.successions.last(where: { line.contains($0.predecessor) }) else { continue }
+            if !tentative.ignores(made.successor, given: other.successions) { throw .rivalServes(other.node) }
+        }
         for begun in tentative.successions {
             let old = all.filter { $0.cluster == begun.predecessor }
             if let leader = old.compactMap(\.leader).first { throw .leaderReturned(leader) }

@@ -65,6 +65,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
     case unreachable(NodeID)
     case leaderAnswers(NodeID, to: NodeID)
     case leaderReturned(NodeID)
+    case rivalServes(NodeID)
     case abandoned(NodeID)
     case quorumAnswers([NodeID])
     case otherSurvivors([NodeID])
@@ -102,6 +103,8 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
             "The cluster still has a leader: node \(leader)\(leader == node ? "" : ", which node \(node) hears"). To move a working cluster, use `site switch`."
         case .leaderReturned(let leader):
             "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/operations/sites.md."
+        case .rivalServes(let node):
+            "Node \(node) serves another cluster that was promoted from the same one. Either stop that cluster and repeat the command, or keep it and rejoin these nodes to it."
         case .abandoned(let founder):
             "The other survivors have gone on without node \(founder), so the cluster that it founded will never serve. Stop it, and rejoin or replace it."
         case .quorumAnswers(let voters):

@@ -72,7 +72,8 @@ struct Reads: Sendable {
     /// Calls between two rounds share the next one. - Returns: the position to wait for; nil while no leader is known.
     @discardableResult
     private mutating func askForIndex(_ local: inout LocalNode) -> UInt64? {
-        if local.isTentative { return nil }
+        // A node without a state cannot tell whether its cluster is tentative.
+        if local.isTentative || local.genesis == nil { return nil }
         do throws(ProposalRefusal) {
             let position = try local.core.readIndex()
             // Forgetting the newest round loses freshness, never correctness.

@@ -129,7 +129,7 @@ extension StoredLog {
         term = Genesis.term
     }
 
-    init(behind mark: SnapshotMark) {
+    package init(behind mark: SnapshotMark) {
         self.init()
         baseIndex = mark.index
         baseTerm = mark.term

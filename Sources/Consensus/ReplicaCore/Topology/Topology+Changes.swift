@@ -43,6 +43,8 @@ extension Topology {
                 tokens[place].nodes = (tokens[place].nodes + [node]).sorted()
             }
             if isAssigned { assign(node.rawValue) }
+        case .abandon(let cluster):
+            abandoned = Array((abandoned.filter { $0 != cluster } + [cluster]).suffix(Self.predecessorCountMax))
         case .chooseVoters: (areVotersChosen, pendingVoters) = (true, [])
         }
     }

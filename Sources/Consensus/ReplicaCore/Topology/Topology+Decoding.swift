@@ -48,6 +48,9 @@ extension BytesReader {
             topology.predecessors.append(predecessor)
         }
         topology.pendingVoters = try readNodes("pending voters", max: nodeCountMax)
+        for _ in 0..<(try readCount16("abandoned", max: Topology.predecessorCountMax)) {
+            topology.abandoned.append(ClusterID(try readUInt64()))
+        }
         return topology
     }
 
@@ -141,6 +144,7 @@ extension BytesReader {
                 readNode("node"), readProfile(), tokenHash: readBytes(JoinToken.hashByteCount),
                 isAssigned: readBool("is assigned"))
         case .chooseVoters: return .chooseVoters
+        case .abandon: return try .abandon(ClusterID(readUInt64()))
         }
     }
 

@@ -19,6 +19,7 @@ package enum TopologyChangeCode: UInt8, Sendable, CaseIterable {
     case admit = 12
     case chooseVoters = 13
     case amendPlan = 14
+    case abandon = 15
 }
 
 extension Topology {
@@ -50,6 +51,7 @@ extension Topology {
             bytes.appendLittleEndian(predecessor.committedIndex.rawValue)
         }
         bytes.append(pendingVoters)
+        bytes.appendEach(abandoned) { $0.appendLittleEndian($1.rawValue) }
         return bytes
     }
 }
@@ -169,6 +171,7 @@ extension [UInt8] {
             append(contentsOf: hash)
             append(isAssigned ? 1 : 0)
         case .chooseVoters: beginChange(.chooseVoters)
+        case .abandon(let cluster): beginChange(.abandon, cluster.rawValue)
         }
     }
 

@@ -38,6 +38,8 @@ package struct Topology: Hashable, Sendable {
     package var predecessors: [Predecessor] = []
     /// The survivors of a promotion that are still to become voters, sorted.
     package var pendingVoters: [NodeID] = []
+    /// The promoted clusters that `reinstate` has given up, oldest first. Nodes that join later must ignore them too.
+    package var abandoned: [ClusterID] = []
 
     package init() {}
 

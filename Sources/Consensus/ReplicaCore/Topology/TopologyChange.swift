@@ -17,6 +17,7 @@ package enum TopologyChange: Hashable, Sendable {
     case undrain(NodeID)
     /// Nil restores the default.
     case setTenantWeight(String, UInt32?)
+    case abandon(ClusterID)
 
     // Only a leader makes the rest, on its own.
 
@@ -61,7 +62,7 @@ package enum TopologyChange: Hashable, Sendable {
             let isValid = (1...Topology.tenantWeightMax).contains(weight ?? 1)
             return isValid ? nil : "a weight must be between 1 and \(Topology.tenantWeightMax)"
         case .drain(let node, _), .undrain(let node): return node.rawValue > 0 ? nil : "a node's id cannot be 0"
-        case .resume: return nil
+        case .resume, .abandon: return nil
         case .setProfile, .markSlow, .record, .admit, .chooseVoters: return "only the leader itself makes this change"
         }
     }

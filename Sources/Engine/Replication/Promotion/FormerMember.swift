@@ -60,7 +60,7 @@ package struct FormerMember: Sendable {
     /// Applies the whole log to a copy of the state, because a write may have been acknowledged by another node.
     ///
     /// - Returns: nil if the node has no state.
-    private func withWholeState<Value>(_ body: (TailReplay, Genesis, RecoveredLog) throws -> Value) throws -> Value? {
+    private func withWholeState<Value>(_ body: (TailReplay, Genesis, StoredLog) throws -> Value) throws -> Value? {
         let store = try opening.makeStorage().open()
         defer {
             store.close()
@@ -70,22 +70,28 @@ package struct FormerMember: Sendable {
         defer { replay.store.close() }
         guard let genesis = replay.machine.state.genesis else { return nil }
         let (log, recovered) = try configuration.openLog(of: contents.identity, isExpected: true)
-        let last = recovered.lastIndex
+        let state = replay.machine.state
+        var stored = recovered.stored(applied: state.applied)
+        // After an interrupted installation of a snapshot, the log is that of the previous state.
+        if case .restart(let mark) = try ReplicaStart.repair(stored: stored, state: state, installed: state.applied) {
+            stored = StoredLog(behind: mark)
+        }
+        let last = stored.lastIndex
         try replay.apply(through: last) { try log.entries(from: $0, through: last, byteCountMax: TailReplay.readByteCountMax) }
-        return try body(replay, genesis, recovered)
+        return try body(replay, genesis, stored)
     }
 
     /// Lists the changes that this node has and the new cluster lacks.
     ///
     /// - Returns: why the list may be incomplete or too long, in sentences.
     package func listLostChanges(_ successions: [Succession], _ visit: ([ListedChange]) throws -> Void) throws -> [String] {
-        try withWholeState { replay, genesis, recovered in
-            let (applied, last) = (replay.machine.appliedIndex, recovered.lastIndex)
+        try withWholeState { replay, genesis, stored in
+            let (applied, last) = (replay.machine.appliedIndex, stored.lastIndex)
             var doubts =
                 applied < last ? ["Entry \(applied.next) restores a snapshot. Changes from there on are not listed."] : []
             var shared = genesis.index
             if let succession = successions.first(where: { $0.predecessor == cluster }) {
-                shared = succession.lastSharedIndex(with: recovered.stored(applied: applied))
+                shared = succession.lastSharedIndex(with: stored)
                 if shared < min(succession.fork.index, last) {
                     doubts.append("Changes up to entry \(succession.fork.index) may have been kept.")
                 }

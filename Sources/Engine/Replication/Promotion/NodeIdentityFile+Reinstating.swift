@@ -12,6 +12,7 @@ extension NodeIdentityFile {
         }
         let node = contents.identity.node
         guard successor != cluster else { throw RaftNodeError.promotion("node \(node) belongs to cluster \(cluster) itself") }
+        let ignored = successor.map { new in contents.ignored.filter { $0 != new } + [new] }
         switch contents.standing {
         case .superseded(let known) where known != successor:
             throw RaftNodeError.promotion(
@@ -19,11 +20,14 @@ extension NodeIdentityFile {
             )
         case .ordinary where successor == nil:
             throw RaftNodeError.promotion("node \(node) of cluster \(cluster) is neither frozen nor superseded")
+        // A node that has arrived keeps this standing until its next start, even as a voter.
+        case .following where !contents.isMoving && successor != nil:
+            try record(contents.standing, ignored: ignored)
         case .founding, .following, .returning:
             throw RaftNodeError.promotion(
                 "node \(node) has already left its old cluster. Finish the promotion, or replace the node")
         case .ordinary, .frozen, .superseded:
-            try record(.ordinary, ignored: successor.map { new in contents.ignored.filter { $0 != new } + [new] })
+            try record(.ordinary, ignored: ignored)
         }
     }
 }

@@ -14,7 +14,9 @@ extension Promoter {
             before.reaction(to: notices, start: start) != nil
         else { return }
         await exclusively { own in
-            if let next = own.reaction(to: notices, start: start) { try await adopt(next) }
+            guard let next = own.reaction(to: notices, start: start) else { return nil }
+            if case .superseded = next { node.promotion.values.withLock { $0.supersedingNotices = notices } }
+            try await adopt(next)
             return nil
         }
     }
@@ -29,13 +31,18 @@ extension Promoter {
 
     func inquire(of member: NodeID) async {
         guard let own = await report(), own.version >= .sites else { return }
+        // A follower leaves this to its leader. While it catches up, it may not know yet that the other cluster was abandoned.
+        guard own.leader == nil || own.leader == own.node else { return }
         await heed(await survey(own.members.filter { $0.node == member }, .survey).flatMap(\.notices))
     }
 
     /// Runs until it is cancelled. A cluster that was never promoted makes no calls.
     func exchangeNotices() async {
         repeat {
-            if case .frozen = node.promotion.standing {
+            if let notices = node.promotion.values.withLock({ $0.supersedingNotices }) {
+                // The old cluster may have gained members, even a quorum of them, that the survivors never heard of.
+                _ = await survey(await report()?.members ?? [], .announce(notices))
+            } else if case .frozen = node.promotion.standing {
                 await lookAround()
             } else if let former = await onLoop({ $0.replica.local.formerMembers }) {
                 await tell(former)
@@ -59,6 +66,20 @@ extension Promoter {
             node.promotion.values.withLock { $0.rivals[other.node] = rival }
         }
         await heed(reports.flatMap(\.notices))
+    }
+
+    /// Puts what `reinstate` has abandoned into the replicated state, once there is a leader.
+    func recordAbandoned() async {
+        for cluster in node.promotion.ignored {
+            while await onLoop({ $0.replica.local.topology.abandoned.contains(cluster) }) == false {
+                // Cancellation does not end this call, so it must be short.
+                let command = OperatorCommand.changeTopology(.abandon(cluster))
+                if await node.ask(command, timeoutMilliseconds: UInt64(settings.noticeMilliseconds)) == .done {
+                    node.logger.notice("All members now ignore the abandoned cluster", metadata: ["cluster": "\(cluster)"])
+                }
+                guard (try? await Task.sleep(for: .milliseconds(settings.noticeMilliseconds))) != nil else { return }
+            }
+        }
     }
 
     /// A frozen node asks whether a promotion has become final without it.

@@ -147,6 +147,7 @@ extension ReplicatedEngine {
             }
         }
         node.promotion.spawn { await $0.exchangeNotices() }
+        node.promotion.spawn { await $0.recordAbandoned() }
         node.promotion.spawn { await $0.exchangeNoticesThroughStores() }
     }
 }

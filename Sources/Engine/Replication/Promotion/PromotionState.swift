@@ -16,6 +16,8 @@ final class PromotionState: Sendable {
         var suspects: Set<NodeID> = []
         /// The cluster of each former member that was last seen in a rival.
         var rivals: [NodeID: ClusterID] = [:]
+        /// The notices that have superseded this node, which it passes on for as long as it runs.
+        var supersedingNotices: [Succession]?
     }
 
     let values: Mutex<Values>

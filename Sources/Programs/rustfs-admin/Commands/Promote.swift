@@ -26,6 +26,8 @@ struct Promote: AdminCommand {
         let result = try await outcome(of: PromotionRequest(survivors: ids, acceptLoss: acceptLoss), client)
         let ending =
             switch result.stage {
+            case .preview where result.lostBodies == nil:
+                "Nothing was changed. The loss can be shown only after --accept-loss has given the survivors their old metadata back."
             case .preview: "Nothing was changed. Take clients away from the other nodes, then repeat this with --accept-loss."
             case .underWay: "This promotion has already begun. Repeat this with --accept-loss to finish it."
             case .done:
@@ -89,7 +91,7 @@ struct Promote: AdminCommand {
         }
         if !promotion.excluded.isEmpty {
             lines.append("Running, but not among the survivors: \(Amount.nodes(promotion.excluded)). They will stop serving.")
-            lines.append("Unless they are readers, name them too: they may have writes or bodies that the survivors lack.")
+            lines.append("Name them too: they may have writes or bodies that the survivors lack.")
         }
         let lost = LostBodiesDocument(
             lostBodies: count, lostObjectCount: promotion.lostObjectCount ?? 0, lostObjects: promotion.lostObjects)
