@@ -29,7 +29,7 @@ struct Promoter: Sendable {
             case .done: return PromotionOutcome(.done, promotion)
             case .wait: return PromotionOutcome(.underWay, promotion)
             case .follow(let nodes, _):
-                for node in nodes where acceptsLoss { _ = try await ask(node, to: .follow, promotion, reports) }
+                if acceptsLoss { try await askToFollow(nodes, promotion, reports) }
                 return PromotionOutcome(.underWay, promotion)
             case .confirm(let made):
                 if acceptsLoss { _ = try await ask(made.founder, to: .confirm, promotion, reports) }
@@ -41,11 +41,12 @@ struct Promoter: Sendable {
             }
             // This also proves that the founder can apply its log, before anything is changed.
             if rehearsed?.founder != founder.node || rehearsed?.end != founder.end {
+                let freshUntil = ContinuousClock.now + .milliseconds(settings.surveyMilliseconds)
                 guard case .loss(let loss) = try await ask(founder.node, to: .rehearse, promotion, reports) else { break }
                 rehearsed = (founder.node, founder.end, loss)
                 guard acceptsLoss else { return PromotionOutcome(.preview, promotion, loss: loss) }
-                // It may have taken long enough for the old site to come back.
-                continue
+                // It may have taken long enough for the old site to come back. The decision always gets a new survey.
+                if promotion.step == .found || .now > freshUntil { continue }
             }
             guard case .freeze(let nodes) = promotion.step else {
                 let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss)
@@ -55,6 +56,24 @@ struct Promoter: Sendable {
             for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }
         }
         throw .busy(node.identity.node)
+    }
+
+    /// All at once, because each of them first waits for the old members that hang.
+    private func askToFollow(_ nodes: [NodeID], _ promotion: Promotion, _ reports: [MemberReport])
+        async throws(PromotionRefusal)
+    {
+        let refusal = await withTaskGroup(of: PromotionRefusal?.self) { group in
+            for node in nodes {
+                group.addTask {
+                    do throws(PromotionRefusal) { _ = try await ask(node, to: .follow, promotion, reports) } catch {
+                        return error
+                    }
+                    return nil
+                }
+            }
+            return await group.reduce(nil) { $0 ?? $1 }
+        }
+        if let refusal { throw refusal }
     }
 
     private func ask(
