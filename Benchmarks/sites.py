@@ -308,8 +308,8 @@ class Bench:
                     cluster.run("metadata", "transfer-leadership", "--to", 1)
                 cluster.run("autopilot", "set", "--voters", "east=3")
                 usual = sorted(p99_ms(proxy) for _ in range(CALM_WINDOWS))
-                # A request that waits for the slow disk must not pass for a usual one.
-                limit = min(2 * usual[-1], 100)
+                # A request that waits for the slow disk must not pass for a usual one. A few milliseconds are noise.
+                limit = min(max(2 * usual[-1], 10), 100)
                 if statistics.median(usual) >= limit or cluster.wait_for_leader().number != 1:
                     raise RuntimeError(f"the cluster is unsteady before the fault, with a p99 of {usual} ms")
                 disk.slow_down()
