@@ -38,7 +38,7 @@ public struct SitePromotion: Sendable, Hashable {
     public var keepsAcknowledgedWrites: Bool
     /// How far the founder was behind when it last heard from the leader, if that is known.
     public var lag: Duration?
-    /// The nodes that still respond, and will be superseded because they are not among the survivors.
+    /// The nodes other than readers that still respond, and will be superseded because they are not among the survivors.
     public var excludedIDs: [UInt64]
     /// It is `nil` on repeated calls once the promotion has begun.
     public var loss: Loss?

@@ -27,7 +27,7 @@ struct Promote: AdminCommand {
         let ending =
             switch result.stage {
             case .preview where result.lostBodies == nil:
-                "Nothing was changed. The loss can be shown only after --accept-loss has given the survivors their old metadata back."
+                "Nothing was changed. The loss is unknown, because the survivors have set their metadata aside. With --accept-loss, they take it back and are promoted without a further preview."
             case .preview: "Nothing was changed. Take clients away from the other nodes, then repeat this with --accept-loss."
             case .underWay: "This promotion has already begun. Repeat this with --accept-loss to finish it."
             case .done:
