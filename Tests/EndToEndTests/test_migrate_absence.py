@@ -318,6 +318,23 @@ def test_an_object_that_was_written_again_does_not_keep_its_old_date(source, ser
     assert ours >= theirs
 
 
+@pytest.mark.parametrize("later", [[], [("k", b"newer")]])
+def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
+    bucket = f"outdated-{len(later)}"
+    fill(source, bucket, [], versioned=True)
+    migrate(source, server, bucket)
+
+    def backdate(request, **_):
+        request.headers["x-amz-rustfs-last-modified"] = "2020-01-01T00:00:00.000Z"
+
+    s3.meta.events.register("before-sign.s3.PutObject", backdate)
+    s3.put_object(Bucket=bucket, Key="k", Body=b"same")
+    s3.meta.events.unregister("before-sign.s3.PutObject", backdate)
+    write(source, bucket, [("k", b"same"), *later])
+    assert "see --overwrite" in str(migrate(source, server, bucket, code=1))
+    assert [migrate(source, server, bucket, "--overwrite")["copied"] for _ in range(2)] == [1 + len(later), 0]
+
+
 def test_the_hold_of_an_object_that_was_written_again_spares_its_earlier_copy(source, server, s3):
     fill_with_hold(source, "renewed-hold", [b"same"], held=None, pause=0)
     migrate(source, server, "renewed-hold")

@@ -51,10 +51,13 @@ extension KeyCopy {
 
     /// Clients write an object again to keep it from expiring. A copy with the earlier date would expire all the same.
     func isRenewed(_ theirs: SourceVersion, since ours: SourceVersion) -> Bool {
-        guard run.options.overwrites, theirs == history.last, !theirs.isDeleteMarker else { return false }
-        // Headers give whole seconds. No copy could have a date that is further ahead than signatures allow clocks to differ.
-        return theirs.modifiedMilliseconds / 1000 > ours.modifiedMilliseconds / 1000
-            && theirs.modifiedMilliseconds <= S3ServiceConfiguration.systemClock() + 15 * 60_000
+        if theirs.isDeleteMarker { return false }
+        // A copy is never dated ahead of our clock, and signatures allow the clocks to differ by this much.
+        let (now, skew) = (S3ServiceConfiguration.systemClock(), UInt64(15 * 60_000))
+        let replacesCurrent = run.options.overwrites && theirs == history.last
+        if theirs.modifiedMilliseconds > now + skew { return replacesCurrent && now > ours.modifiedMilliseconds + skew }
+        // Headers give whole seconds.
+        return theirs.modifiedMilliseconds / 1000 > (ours.modifiedMilliseconds + (replacesCurrent ? 0 : skew)) / 1000
     }
 
     /// Each server applies lifecycle rules on its own schedule, so either may lack old versions or have one more delete marker.
