@@ -21,6 +21,7 @@ class Transit(http.server.BaseHTTPRequestHandler):
         if self.path.endswith("/tax") and self.server.lies and self.server.lies.pop(0):
             fields = dict.fromkeys(fields, "A" * 43 + "=")
         if self.server.refusals and "plaintext" in fields:
+            self.server.refused.append(fields["plaintext"])
             self.answer(*self.server.refusals.pop(0), {"errors": ["not now"]})
         elif "plaintext" in fields:
             self.answer(200, {}, {"data": {"ciphertext": f"vault:v{self.server.version}:" + fields["plaintext"]}})
@@ -41,7 +42,7 @@ def vaults():
     servers = [http.server.ThreadingHTTPServer(("127.0.0.1", 0), Transit) for _ in range(2)]
     for server in servers:
         server.refusals, server.tokens, server.url = [], [], f"http://127.0.0.1:{server.server_port}"
-        server.lies, server.version = [], 1
+        server.lies, server.refused, server.version = [], [], 1
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     yield servers
     for server in servers:
@@ -70,7 +71,9 @@ def test_passing_refusals_are_retried_and_only_a_standby_s_redirect_is_followed(
     ]:
         # The node tries a failed key again by itself, which would use up a single refusal.
         standby.refusals = [refusal] * 1000
+        standby.refused = []
         assert reason in unavailable(lambda: objects.put("other"))
+        assert len(standby.refused) == len(set(standby.refused)) > 0, "the same data key was sent again"
     assert active.tokens == ["the-token"]
 
 
