@@ -102,8 +102,11 @@ build_quietly() {
 }
 
 # build_release ARGUMENT...: builds in .build/release. It passes no compiler flags, so that a plain `swift build -c release` can share
-# that folder without recompiling everything. RUSTFS_BUILT=1 says that the caller has built all that is needed.
-build_release() { [[ ${RUSTFS_BUILT-} == 1 ]] || build_quietly -c release "$@"; }
+# that folder without recompiling everything. The exception is RUSTFS_DEBUG_INFO=none, which saves time but leaves backtraces without line
+# numbers. RUSTFS_BUILT=1 says that the caller has built all that is needed.
+build_release() {
+    [[ ${RUSTFS_BUILT-} == 1 ]] || build_quietly -c release ${RUSTFS_DEBUG_INFO:+-debug-info-format "$RUSTFS_DEBUG_INFO"} "$@"
+}
 
 # Builds name their products. Without one, and with --build-tests, SwiftPM also compiles the tools of our dependencies' plugins, which
 # we do not use. Among them are two copies of protoc.
