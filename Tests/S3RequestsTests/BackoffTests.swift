@@ -25,7 +25,12 @@ struct BackoffTests {
         #expect((Duration.seconds(120)...Duration.seconds(140)).contains(all.reduce(Duration.zero, +)))
     }
 
-    @Test("A fault gets a few seconds", arguments: [(UInt(500), "InternalError"), (502, ""), (400, "RequestTimeout")])
+    @Test(
+        "A fault gets a few seconds",
+        arguments: [
+            (UInt(500), "InternalError"), (502, ""), (400, "RequestTimeout"), (400, "ClientDisconnect"),
+            (410, "ConnectionClosed"),
+        ])
     func faults(status: UInt, code: String) {
         let total = pauses(.patient, error(status, code)).reduce(Duration.zero, +)
         #expect(total >= .seconds(3) && total < .seconds(7))

@@ -59,7 +59,10 @@ struct S3OutsideStoreTests {
             (503, "SlowDownWrite", .throttled),
             // R2
             (429, "TooManyRequests", .throttled), (401, "Unauthorized", .denied), (403, "ObjectLockedByBucketPolicy", .failed),
+            // Google
+            (429, "SlowDown", .throttled), (403, "RetentionPolicyNotMet", .failed), (403, "ObjectUnderActiveHold", .failed),
             // Wasabi
+            (403, "AuthenticationLockout", .denied),
             (403, "RequestRateLimitExceeded", .throttled), (400, "StorageQuotaExceeded", .full),
         ]
         for (status, code, expected) in table { #expect(kind(status, code) == expected, "\(status) \(code)") }
@@ -125,6 +128,16 @@ struct S3OutsideStoreTests {
             let gone = try await store.delete(["a", "b"])
             #expect(gone == ["a", "b"])
             #expect(server.requests.filter { $0.method == .DELETE }.map(\.uri) == ["/bucket/our/a", "/bucket/our/b"])
+        }
+    }
+
+    @Test("A key under a hold does not stop the single deletions after it")
+    func heldKey() async throws {
+        let (noBulk, held) = (Answer.error(400, "NotImplemented"), Answer.error(403, "ObjectUnderActiveHold"))
+        try await AnsweringServer.run(answers: [noBulk, held, Answer(status: 204), noBulk, held]) { store, _ in
+            let gone = try await store.delete(["a", "b"])
+            #expect(gone == ["b"])
+            await #expect(throws: OutsideStoreError.self) { try await store.delete(["a"]) }
         }
     }
 
@@ -263,6 +276,8 @@ struct S3OutsideStoreTests {
             // MinIO
             ("\(enabled)<AllVersionsExpiration><Days>9</Days></AllVersionsExpiration>", .failed),
             ("\(enabled)<DelMarkerExpiration><Days>9</Days></DelMarkerExpiration>", .passed),
+            // R2 gives every new bucket such a rule.
+            ("\(enabled)<AbortIncompleteMultipartUpload/>", .passed),
             // Google
             ("<Action><Delete/></Action><Condition><Age>9</Age></Condition>", .failed),
             ("<Action><Delete/></Action><Condition><NumberOfNewerVersions>0</NumberOfNewerVersions></Condition>", .failed),
@@ -298,6 +313,24 @@ struct S3OutsideStoreTests {
         try await AnsweringServer.run(answers: answers) { store, _ in
             let outcomes = try await store.checkBucket().map(\.outcome)
             #expect(outcomes == [passes ? .passed : .warning, .passed, .passed])
+        }
+    }
+
+    @Test(
+        "A rule of Google's makes versioning pass only if every old version comes to meet its conditions",
+        arguments: [
+            ("Age", "7", true), ("CreatedBefore", "2020-01-01", false), ("MatchesStorageClass", "NEARLINE", false),
+            ("NumberOfNewerVersions", "1", false), ("Unknown", "1", false),
+        ])
+    func googleVersioning(name: String, value: String, passes: Bool) async throws {
+        let rule = "<Action><Delete/></Action><Condition><IsLive>false</IsLive><\(name)>\(value)</\(name)></Condition>"
+        let answers = [
+            Answer(body: "<LifecycleConfiguration><Rule>\(rule)</Rule></LifecycleConfiguration>"),
+            Answer(body: "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"),
+        ]
+        try await AnsweringServer.run(answers: answers) { store, _ in
+            let outcome = try await store.checkBucket().first?.outcome
+            #expect(outcome == (passes ? .passed : .warning))
         }
     }
 

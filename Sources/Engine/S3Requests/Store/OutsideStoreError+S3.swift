@@ -11,7 +11,7 @@ extension OutsideStoreError {
         "AccessDenied", "AuthorizationHeaderMalformed", "ExpiredToken", "InvalidToken", "TokenRefreshRequired",
     ]
     /// These come with 403, but other keys would not help.
-    private static let failedCodes: Set = ["RequestTimeTooSkewed", "InvalidObjectState", "ObjectLockedByBucketPolicy"]
+    private static let failedCodes: Set = ["RequestTimeTooSkewed", "InvalidObjectState"]
 
     /// Ceph sends most errors without a message.
     private static let advice = [
@@ -48,7 +48,7 @@ extension OutsideStoreError {
         if refusal.contains(" cap exceeded") { return .throttled }
         // A load balancer without a server, or a server without a quorum.
         if failure.kind == .unreachable || status == 502 || status == 503 { return .unreachable }
-        if failedCodes.contains(code) { return .failed }
+        if failedCodes.contains(code) || failure.isRetained { return .failed }
         if status == 401 || status == 403 || deniedCodes.contains(code) { return .denied }
         return .failed
     }

@@ -149,6 +149,19 @@ package struct S3OutsideStore: OutsideStore {
         } catch let failure as S3Failure where failure.code == "NoSuchKey" {}
     }
 
+    private func delete(oneByOne keys: ArraySlice<String>) async throws -> [String] {
+        var gone: [String] = []
+        var refusal: S3Failure?
+        for key in keys {
+            do {
+                try await delete(key: key)
+                gone.append(key)
+            } catch let failure as S3Failure where failure.isRetained { refusal = failure }
+        }
+        if gone.isEmpty, let refusal { throw refusal }
+        return gone
+    }
+
     private func delete(batch keys: ArraySlice<String>) async throws -> [String] {
         let objects = keys.map { key in
             let text = (root + key).replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
@@ -162,8 +175,7 @@ package struct S3OutsideStore: OutsideStore {
             result = try await retrying(with: client.backoff) { try await client.document("DeleteResult", request) }
         } catch let failure as S3Failure where failure.code == "NotImplemented" {
             // That is Google's answer.
-            for key in keys { try await delete(key: key) }
-            return Array(keys)
+            return try await delete(oneByOne: keys)
         }
         // Garage reports a key that did not exist as an error.
         let confirmed = result.children.filter { $0.name == "Deleted" || $0.value("Code") == "NoSuchKey" }

@@ -7,6 +7,8 @@ import TextFormats
 /// it does not know is taken to match, and an action that it does not know is reported.
 struct StoreRule {
     private static let remedy = "remove it, or give the store a prefix that it does not cover"
+    /// Any other condition of Google's, such as a date or a storage class, may spare an old version forever.
+    private static let broadConditions: Set = ["Age", "DaysSinceNoncurrentTime", "IsLive", "MatchesPrefix"]
 
     /// Empty if the rule leaves the current versions of our objects alone.
     private(set) var verdicts: [S3OutsideStore.Verdict] = []
@@ -58,7 +60,8 @@ struct StoreRule {
             condition.value("IsLive")?.lowercased() == "false"
             || condition.children.contains { $0.name.contains("NoncurrentTime") }
         if needsNewer || needsOld {
-            freesSpace = action.child("Delete") != nil && !needsNewer && prefixes.contains { root.hasPrefix($0) }
+            let isBroad = condition.children.allSatisfy { Self.broadConditions.contains($0.name) }
+            freesSpace = action.child("Delete") != nil && isBroad && prefixes.contains { root.hasPrefix($0) }
             return
         }
         for element in action.children.isEmpty ? [action] : action.children {
