@@ -49,8 +49,11 @@ extension KeyCopy {
         func origin(of ours: SourceVersion) async throws -> SourceVersion? {
             if let theirs = paired[ours] { return theirs }
             // A version that is copied again also has its first copy.
-            let newest = history.suffix(1).filter { !isComplete || !isRenewed($0, since: ours) }
-            let candidates = byTime[ours.modifiedMilliseconds] ?? (ours == present.last ? newest : [])
+            var candidates = byTime[ours.modifiedMilliseconds] ?? []
+            if candidates.isEmpty, ours == present.last, let newest = history.last {
+                if isComplete, try await isRenewed(newest, since: ours) { return nil }
+                candidates = [newest]
+            }
             var same: [SourceVersion] = []
             for theirs in candidates where try await isSame(theirs, ours) { same.append(theirs) }
             return same.count == 1 || ours == present.last ? same.last : nil

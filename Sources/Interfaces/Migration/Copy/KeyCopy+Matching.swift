@@ -10,7 +10,9 @@ extension KeyCopy {
         let byTime = Dictionary(grouping: history, by: \.modifiedMilliseconds)
         /// Among versions with the same content, the time tells which one a copy belongs to.
         func isCopy(at place: Int, of theirs: SourceVersion) async throws -> Bool {
-            guard !isRenewed(theirs, since: present[place]), try await isSame(theirs, present[place]) else { return false }
+            guard try await !isRenewed(theirs, since: present[place]), try await isSame(theirs, present[place]) else {
+                return false
+            }
             if theirs.isDeleteMarker || theirs.modifiedMilliseconds == present[place].modifiedMilliseconds { return true }
             for later in places[theirs.modifiedMilliseconds] ?? [] where later > place {
                 if try await isSame(theirs, present[later]) { return false }
@@ -50,14 +52,19 @@ extension KeyCopy {
     }
 
     /// Clients write an object again to keep it from expiring. A copy with the earlier date would expire all the same.
-    func isRenewed(_ theirs: SourceVersion, since ours: SourceVersion) -> Bool {
+    func isRenewed(_ theirs: SourceVersion, since ours: SourceVersion) async throws -> Bool {
         if theirs.isDeleteMarker { return false }
         // A copy is never dated ahead of our clock, and signatures allow the clocks to differ by this much.
         let (now, skew) = (S3ServiceConfiguration.systemClock(), UInt64(15 * 60_000))
         let replacesCurrent = run.options.overwrites && theirs == history.last
-        if theirs.modifiedMilliseconds > now + skew { return replacesCurrent && now > ours.modifiedMilliseconds + skew }
-        // Headers give whole seconds.
-        return theirs.modifiedMilliseconds / 1000 > (ours.modifiedMilliseconds + (replacesCurrent ? 0 : skew)) / 1000
+        func isLater(_ time: UInt64) -> Bool {
+            if time > now + skew { return replacesCurrent && now > ours.modifiedMilliseconds + skew }
+            // Headers give whole seconds.
+            return time / 1000 > (ours.modifiedMilliseconds + (replacesCurrent ? 0 : skew)) / 1000
+        }
+        guard isLater(theirs.modifiedMilliseconds) else { return false }
+        // Where a listing and the headers disagree, a copy gets the time from the headers.
+        return isLater(try await original(theirs).head.modifiedMilliseconds)
     }
 
     /// Each server applies lifecycle rules on its own schedule, so either may lack old versions or have one more delete marker.
