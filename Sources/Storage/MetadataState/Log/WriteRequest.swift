@@ -33,6 +33,8 @@ extension WriteRequest where Reply == UInt64 {
 /// What the log and the engines need to know about a request. A requirement has a default only if that default is always safe.
 protocol LoggedRequest: WriteRequest {
     var traits: OperationTraits { get }
+    /// The most work that applying it takes, whatever the state holds.
+    var cost: OperationCost { get }
     /// The existing bucket that it applies to, if any.
     var targetBucket: BucketReference? { get }
     /// The keys of the objects that it reads or changes. A bucket that is being migrated copies them from its source first.
