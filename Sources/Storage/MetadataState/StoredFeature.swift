@@ -12,6 +12,8 @@ package enum StoredFeature: Sendable {
     case outsideStores
     /// The stamps of outside stores, notes of their claims, and confirmations of large deletions.
     case storeEvidence
+    /// Leases that name their user.
+    case userLeases
 
     package var neededVersion: ClusterVersion {
         switch self {
@@ -21,6 +23,7 @@ package enum StoredFeature: Sendable {
         case .coordination: .coordination
         case .outsideStores: .outsideStores
         case .storeEvidence: .lastGoodCopy
+        case .userLeases: .tenants
         }
     }
 }

@@ -49,6 +49,7 @@ import Testing
                 sourceConditions: conditions, conditions: conditions, emptiedPrefix: [1, 0],
                 token: IdempotencyToken(high: 1, low: 2, parameters: .max))),
         .renameObject(RenameObject(bucket: reference, source: key, destination: key, owner: owner)),
+        GrantLease(account: "a", holder: "h", ttlMilliseconds: 5, user: "u").change,
         .updateMetadata(
             UpdateObjectMetadata(
                 bucket: reference, key: key, expectedETag: EntityTag(high: 5, low: 6), attributes: attributes, keepsTags: true,

@@ -3,12 +3,19 @@ package enum LeaseLimits {
     package static let ttlMilliseconds: ClosedRange<UInt64> = 1000...30 * 86_400_000
     /// The leader keeps about 100 bytes in memory for each lease.
     package static let countPerAccountMax: UInt64 = 200_000
+    /// With all of the user's keys and sessions, so that the account's other users still get leases.
+    package static let countPerUserMax: UInt64 = 50_000
+    /// A deleted user's lease that is no longer than this runs out by itself, because its holder may still be working under a lock.
+    package static let orphanedMillisecondsMax: UInt64 = 60_000
     /// Of one lease, because one log entry deletes them all.
     package static let objectCountMax: UInt64 = 1000
 }
 
 /// The value of "lease/" + id. When it was last kept alive is known only to the `LeaseKeeper`.
 package struct LeaseRecord: FieldRecord {
+    /// The `user` of all federated users of a root user, who have no access record.
+    package static let guestsOfRoot = "*"
+
     /// The canonical id of the holder's account.
     package var account: String
     package var holder: String
@@ -16,6 +23,9 @@ package struct LeaseRecord: FieldRecord {
     /// The `LeaseClock` at its grant, or at the last keep-alive that went through the log.
     package var confirmedAt: UInt64
     package var objectCount: UInt64
+    /// The key of the access record of the user or role that the lease counts against and ends with. Empty for a root user, for
+    /// the library, and below `ClusterVersion.tenants`.
+    package var user = ""
 
     package init(account: String, holder: String, ttlMilliseconds: UInt64, confirmedAt: UInt64, objectCount: UInt64 = 0) {
         self.account = account
@@ -31,6 +41,7 @@ package struct LeaseRecord: FieldRecord {
         bytes.appendLittleEndian(ttlMilliseconds)
         bytes.appendLittleEndian(confirmedAt)
         bytes.appendLittleEndian(objectCount)
+        if !user.isEmpty { bytes.appendField(user) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -39,6 +50,9 @@ package struct LeaseRecord: FieldRecord {
         ttlMilliseconds = try reader.readUInt64(bytes)
         confirmedAt = try reader.readUInt64(bytes)
         objectCount = try reader.readUInt64(bytes)
+        guard reader.offset < bytes.byteCount else { return }
+        user = try reader.readText(bytes)
+        if user.isEmpty { throw RecordDamage("LeaseRecord", "its user is empty") }
     }
 }
 

@@ -51,6 +51,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case forgetRequests = 44
     case outside = 45
     case recoverBodies = 46
+    case grantUserLease = 47
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -171,7 +172,7 @@ extension MetadataChange {
         case .markTime: try MarkTime(from: &decoder).change
         case .rewrapKey: try RewrapKey(from: &decoder).change
         case .readObject: try ReadObject(from: &decoder).change
-        case .grantLease: try GrantLease(from: &decoder).change
+        case .grantLease, .grantUserLease: try GrantLease(from: &decoder).change
         case .revokeLease: try RevokeLease(from: &decoder).change
         case .claimLeases: try ClaimLeases(from: &decoder).change
         case .keepLeases: try KeepLeases(from: &decoder).change

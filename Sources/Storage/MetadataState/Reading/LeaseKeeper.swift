@@ -35,6 +35,7 @@ package struct LeaseKeeper: Sendable {
     private var lastID: UInt64 = 0
     /// Leases that may have been revoked.
     private var unchecked: [UInt64] = []
+    private var orphaned = OrphanedLeases()
 
     package init(epoch: UInt64, now: UInt64) { (self.epoch, began, nextSlot) = (epoch, now, now / Self.slotMilliseconds) }
 
@@ -93,11 +94,14 @@ package struct LeaseKeeper: Sendable {
             if !clock.isConfirmed(lease), deadlines[id] == nil { unconfirmed.insert(id) }
             (deadlines[id], lastID) = (deadline, id)
             schedule(id, at: deadline)
+            orphaned.add(lease)
         }
         let hasAll = new.count < 4 * Self.stepCount
         if hasAll { lastID = max(lastID, state.lastRevision) }
         try forgetRevoked(reader, leaseCount: state.leaseCount)
         passSlots(until: now)
+        // They wait for the others, whose successors expect them to end on time.
+        if expired.count < Self.stepCount { expired.append(contentsOf: try orphaned.step(reader)) }
 
         var due: [UInt64] = []
         for id in expired.prefix(Self.stepCount) where try reader.lease(id) != nil { due.append(id) }

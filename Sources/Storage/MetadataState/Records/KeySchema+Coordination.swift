@@ -14,6 +14,7 @@ extension KeySchema {
 
     package static func lease(_ id: UInt64) -> [UInt8] { numbered(leasePrefix, id) }
     package static func leaseCount(of account: String) -> [UInt8] { leaseCountPrefix + account.utf8 }
+    package static func leaseCount(of account: String, user: String) -> [UInt8] { leaseCount(of: "\(account)\0\(user)") }
 
     /// What the keys of a lease's objects begin with.
     package static func leased(_ id: UInt64) -> [UInt8] { numbered(leasedPrefix, id) }
@@ -55,5 +56,14 @@ extension KeySchema {
         var bytes: [UInt8] = []
         bytes.appendField(account)
         return Array(SHA256.hash(data: bytes + name).prefix(16))
+    }
+}
+
+extension LeaseRecord {
+    /// The keys of the counters that include it.
+    var countKeys: [[UInt8]] {
+        user.isEmpty
+            ? [KeySchema.leaseCount(of: account)]
+            : [KeySchema.leaseCount(of: account), KeySchema.leaseCount(of: account, user: user)]
     }
 }

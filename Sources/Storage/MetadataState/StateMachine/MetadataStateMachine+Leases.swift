@@ -10,18 +10,24 @@ extension MetadataStateMachine {
             throw .refused(.invalidArgument, "a lease's time to live must be from 1 second to 30 days")
         }
         try refuse(RecordLimits.violation(Owner(canonicalID: request.account, displayName: request.holder)))
-        let countKey = KeySchema.leaseCount(of: request.account)
-        let count: UInt64 = try writer.record(countKey) ?? 0
+        let count: UInt64 = try writer.record(KeySchema.leaseCount(of: request.account)) ?? 0
         guard count < LeaseLimits.countPerAccountMax else {
             throw .refused(.quotaExceeded, "the account already has 200,000 leases")
         }
+        if !request.user.isEmpty {
+            let count: UInt64 = try writer.record(KeySchema.leaseCount(of: request.account, user: request.user)) ?? 0
+            guard count < LeaseLimits.countPerUserMax else {
+                throw .refused(.quotaExceeded, "the user already has 50,000 leases")
+            }
+        }
         let clock: LeaseClock = try writer.record(KeySchema.leaseClock) ?? LeaseClock()
-        let lease = LeaseRecord(
+        var lease = LeaseRecord(
             account: request.account, holder: request.holder, ttlMilliseconds: request.ttlMilliseconds,
             confirmedAt: clock.milliseconds)
+        lease.user = request.user
         let id = nextRevision(context)
         writer.put(lease.encode(), for: KeySchema.lease(id), in: KeySchema.system, replacing: nil)
-        try writer.update(countKey) { $0 = count + 1 }
+        for key in lease.countKeys { try writer.update(key) { (count: inout UInt64?) in count = (count ?? 0) + 1 } }
         coordination?.leaseCount += 1
         return .number(id)
     }
@@ -93,8 +99,8 @@ extension MetadataStateMachine {
             }
         }
         try writer.update(KeySchema.lease(id)) { $0 = LeaseRecord?.none }
-        try writer.update(KeySchema.leaseCount(of: lease.account)) { (count: inout UInt64?) in
-            count = count.flatMap { $0 > 1 ? $0 - 1 : nil }
+        for key in lease.countKeys {
+            try writer.update(key) { (count: inout UInt64?) in count = count.flatMap { $0 > 1 ? $0 - 1 : nil } }
         }
         coordination?.leaseCount &-= 1
         context.cause = ChangeCause(actor: actor, means: .lease)
@@ -121,6 +127,15 @@ extension MetadataStateMachine {
             throw .refused(.limitExceeded, "a lease can have at most 1,000 objects")
         }
         return reference.id
+    }
+
+    /// Only its holder takes a lease along to another key. Anybody else may be moving the object out of the holder's reach.
+    func followsRename(lease id: UInt64, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> Bool
+    {
+        guard keepsLastGoodCopy, let actor = context.cause?.actor else { return true }
+        let lease: LeaseRecord? = try writer.record(KeySchema.lease(id))
+        return lease?.holder == actor
     }
 
     /// The key's newest version is being replaced or removed. - Parameter new: the lease of its successor, or 0.

@@ -35,6 +35,7 @@ extension MetadataStateMachine {
         }
         let content = try content(of: object, context, writer)
         record.flags.subtract([.isNull, .hasToken])
+        if record.lease != 0, try !followsRename(lease: record.lease, context, writer) { record.lease = 0 }
         record.token = request.token
         if request.token != nil { record.flags.insert(.hasToken) }
         // A new version of a bucket with a past was not there before. Like a copy, it leaves the lock with the old one.

@@ -102,7 +102,7 @@ extension StateChecker {
     private mutating func checkLease(_ key: [UInt8], _ lease: LeaseRecord) {
         expectGivenOut(KeySchema.number(ending: key), key, in: KeySchema.system)
         ledger.found(.leases, KeySchema.coordination)
-        ledger.found(.leases, KeySchema.leaseCount(of: lease.account))
+        for countKey in lease.countKeys { ledger.found(.leases, countKey) }
         ledger.stated(.attachments, key, count: lease.objectCount)
         if !LeaseLimits.ttlMilliseconds.contains(lease.ttlMilliseconds) || lease.objectCount > LeaseLimits.objectCountMax {
             report.add("system \(Self.hex(key)): the lease exceeds a limit")
