@@ -83,6 +83,7 @@ extension Call {
         session.subjectID = role.id
         session.name = name
         session.tags = tags + (action == .assumeRole ? [] : request.webIdentity?.sessionTags ?? [])
+        if let origin = SessionOrigin(of: caller, now: now) { session.tags.append(origin.tag) }
         try limit(&session)
         let (credentials, percent) = try begin(session, seconds: seconds)
         let assumed = role.principal(sessionName: name, canonicalID: canonicalID)

@@ -11,6 +11,9 @@ package struct Caller: Sendable {
     package var sessionIssuedAt: Int?
     /// In seconds since 1970: when the key or the session ends that signs; nil if it never does.
     package var expiresAt: Int?
+    /// Its user is disabled or its session is revoked, so it may not even make the calls that need no permission.
+    package var isDisabled = false
+    var origin: SessionOrigin?
 
     /// For a web identity, which signs nothing.
     package static let anonymous = Caller(principal: .anonymous)

@@ -11,6 +11,7 @@ extension IAMDirectory {
         let user = try known(try resource(.user, id: key.userID, account: key.account))
         var caller = try caller(user: user, canonicalID: canonicalID)
         caller.expiresAt = key.expiresAt
+        caller.isDisabled = caller.policies.denyEverything(sessionIssuedAt: nil)
         return Credentials(caller: caller, sealedSecret: key.sealedSecret, isActive: key.status == .active)
     }
 
@@ -40,9 +41,17 @@ extension IAMDirectory {
             guard let policy = try managedPolicy(arn) else { throw .invalidToken }
             caller.policies.session.append(policy)
         }
-        caller.tags.merge(session.tags)
+        caller.tags.merge(session.tags.filter { $0.key != SessionOrigin.tagKey })
         caller.sessionIssuedAt = session.issuedAt
         caller.expiresAt = session.expiresAt
+        caller.isDisabled = caller.policies.denyEverything(sessionIssuedAt: session.issuedAt)
+        if let origin = try SessionOrigin(session) {
+            guard self.canonicalID(origin.account) != nil,
+                let user = try resource(.user, id: origin.userID, account: origin.account)
+            else { throw .invalidToken }
+            if try policies(of: user).denyEverything(sessionIssuedAt: origin.issuedAt) { caller.isDisabled = true }
+            caller.origin = origin
+        }
         return caller
     }
 

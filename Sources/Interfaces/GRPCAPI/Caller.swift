@@ -6,6 +6,7 @@ import HTTP1Server
 import Logging
 import MetadataState
 import NIOHPACK
+import SwiftProtobuf
 import Telemetry
 import TextFormats
 
@@ -42,6 +43,22 @@ extension MetadataService {
         }
         try await engine.awaitNewest()
         return try caller(context)
+    }
+
+    /// A method that streams responses, and fails at the next one once its caller is disabled, deleted or expired.
+    func whileCallerIsValid<Request: Message, Response: Message>(
+        _ respond: @escaping @Sendable (Request, GRPCContext, GRPCResponseWriter<Response>) async throws -> Void
+    ) -> GRPCMethod {
+        .serverStream { [self] (message: Request, context: GRPCContext, writer: GRPCResponseWriter<Response>) in
+            let identity: S3Identity
+            do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
+            var writer = writer
+            writer.refusal = { [authority, identity] in
+                do throws(S3Error) { try authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
+                return nil
+            }
+            try await respond(message, context, writer)
+        }
     }
 
     func logRefusal(_ status: GRPCStatus, _ context: GRPCContext) {

@@ -11,6 +11,7 @@ extension MetadataService {
             let lease = try await writeAsHolder(message, context) { caller in
                 var grant = GrantLease(
                     account: caller.identity.owner.canonicalID, holder: caller.identity.actor, ttlMilliseconds: message.ttlMs)
+                if engine.canStore(.userLeases) { grant.user = caller.identity.leaseUser }
                 grant.cause = caller.cause
                 return grant
             }
@@ -89,13 +90,11 @@ extension MetadataService {
 
     // MARK: Keep-alives
 
-    /// Who calls, for as long as the access records stay the same. A session also ends by the clock.
-    private typealias Holder = (identity: S3Identity, access: CommitPosition?, end: ContinuousClock.Instant)
-
-    private func authenticateHolder(_ context: GRPCContext) async throws(GRPCStatus) -> Holder {
-        let access = engine.accessRecords.version
+    private func authenticateHolder(_ context: GRPCContext) async throws(GRPCStatus) -> S3Identity {
         do throws(S3Error) {
-            return (try await newestCaller(context).identity, access, ContinuousClock.now + .seconds(10))
+            let caller = try await newestCaller(context)
+            try await confirm(caller)
+            return caller.identity
         } catch { throw GRPCStatus(error) }
     }
 
@@ -103,7 +102,7 @@ extension MetadataService {
         _ requests: GRPCRequestReader<RPCKeepAliveRequest>, _ context: GRPCContext,
         _ writer: GRPCResponseWriter<RPCKeepAliveResponse>
     ) async throws(GRPCStatus) {
-        var holder = try await authenticateHolder(context)
+        let holder = try await authenticateHolder(context)
         var next = try await requests.next()
         while let first = next {
             // Requests that a client has sent without waiting for responses go to the leader together.
@@ -114,10 +113,8 @@ extension MetadataService {
                 count += max(1, leases.count)
                 next = try requests.nextAtHand()
             }
-            if holder.access != engine.accessRecords.version || holder.end < .now {
-                holder = try await authenticateHolder(context)
-            }
-            let references: [LeaseReference] = batch.joined().map(holder.identity.reference(toLease:))
+            do throws(S3Error) { try authority.credentials.requireValid(holder) } catch { throw GRPCStatus(error) }
+            let references: [LeaseReference] = batch.joined().map(holder.reference(toLease:))
             var times: ArraySlice<LeaseTime>
             do throws(EngineError) { times = try await coordinator.leases.keepAlive(references)[...] } catch {
                 throw GRPCStatus(S3Error(error))

@@ -28,14 +28,17 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
 /// Writes messages to a client. Used by one task at a time.
 package struct GRPCResponseWriter<Response: Message>: Sendable {
     let stream: GRPCStream
+    /// Asked before each message. If it returns a status, `write` throws that instead.
+    package var refusal: @Sendable () -> GRPCStatus? = { nil }
 
     /// Suspends while too much waits for the client to read it.
     /// - Throws: CANCELLED when the call is over.
     package func write(_ message: Response) async throws(GRPCStatus) {
-        try await stream.write(try GRPCEncodedMessage(message))
+        try await write(try GRPCEncodedMessage(message))
     }
 
     package func write(_ message: GRPCEncodedMessage) async throws(GRPCStatus) {
+        if let status = refusal() { throw status }
         try await stream.write(message)
     }
 }

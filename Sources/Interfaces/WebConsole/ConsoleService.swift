@@ -111,7 +111,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
                 try signed(request, target: "/", by: try await caller(of: request), form: try request.smallBody(upTo: 64 << 10))
             )
         case (.POST, "api/share"): return .respond(try await share(request))
-        case (.GET, "api/content"): return .respond(try contentTicket(request, target: query))
+        case (.GET, "api/content"): return .respond(try await contentTicket(request, target: query))
         case (.GET, "content"): return .content(try await content(request, ticket: query))
         case (.GET, "api/buckets"):
             let caller = try await caller(of: request, isNewest: true)
@@ -169,8 +169,9 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
     // MARK: Links
 
     /// An image, a video and a download cannot send the session in a header. They get a URL that reads this one target.
-    private func contentTicket(_ request: HTTPRequest, target: String) throws(AdminError) -> HTTPResponse {
+    private func contentTicket(_ request: HTTPRequest, target: String) async throws(AdminError) -> HTTPResponse {
         let session = try session(of: request)
+        _ = try await credential(of: session)
         let ticket = tickets.seal(Content(session: session, target: target), for: .content, until: session.ticketEnd(now))
         return HTTPResponse(json: ["url": "content?\(ticket)"])
     }

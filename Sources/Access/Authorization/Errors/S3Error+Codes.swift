@@ -72,8 +72,12 @@ extension S3Error {
             details: [Detail("AWSAccessKeyId", accessKey)])
     }
 
-    /// The state that this node has does not know the access key, or does not open the session token.
-    package var isUnknownCredential: Bool { code == "InvalidAccessKeyId" || code == "InvalidToken" }
+    /// The state that this node has does not accept the access key or the session token. A newer one may.
+    package var isUnknownCredential: Bool {
+        code == "InvalidAccessKeyId" || code == "InvalidToken" || self == .identityDisabled
+    }
+
+    package static let identityDisabled = accessDenied("The user is disabled, or the session has been revoked.")
 
     package static let bodyIncomplete = S3Error(
         "IncompleteBody", .badRequest,

@@ -18,6 +18,7 @@ package final class AccessAuthority<Engine: ObjectEngine>: Sendable {
     package init(_ iam: IAMStore<Engine>, gate: TenantGate? = nil, clock: @escaping @Sendable () -> UInt64, logger: Logger) {
         var credentials = iam.accounts
         credentials.recorded = iam
+        credentials.clock = clock
         (self.iam, self.credentials, self.clock) = (iam, credentials, clock)
         self.gate = gate
         audit = AuditLog(logger)

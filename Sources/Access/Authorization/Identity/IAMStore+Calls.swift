@@ -99,7 +99,8 @@ extension IAMError {
 
     package init(_ error: S3Error) {
         // IAM has a name of its own for what S3 calls `InvalidAccessKeyId`.
-        self = error.isUnknownCredential ? .invalidToken : IAMError(error.code, Int(error.status.code), error.message)
+        let isUnknown = error.isUnknownCredential && error != .identityDisabled
+        self = isUnknown ? .invalidToken : IAMError(error.code, Int(error.status.code), error.message)
         cause = error.cause
     }
 }

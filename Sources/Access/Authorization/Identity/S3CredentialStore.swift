@@ -63,6 +63,7 @@ extension RecordedCredentials {
         guard let renewed = credential?.recorded, renewed.secretKey == recorded.secretKey else {
             throw recorded.token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid
         }
+        if renewed.caller.isDisabled { throw .identityDisabled }
         return renewed
     }
 }
@@ -75,6 +76,8 @@ package struct S3CredentialStore: Sendable {
     /// The account of the operator: that of the first credential.
     let rootAccount: String?
     package var recorded: (any RecordedCredentials)?
+    /// Milliseconds UTC. It is set together with `recorded`.
+    var clock: @Sendable () -> UInt64 = { 0 }
 
     /// - Parameter credentials: those of the configuration; of two with the same access key the first counts.
     package init(_ credentials: [S3Credential]) {
@@ -95,12 +98,21 @@ package struct S3CredentialStore: Sendable {
         credentials[accessKey].map { AccountID(of: $0.owner).text }
     }
 
-    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`.
+    /// For each step of a request that can take long. It looks at the newest state that this node has.
+    /// - Throws: if the caller has been disabled or deleted, or has expired, since the request was verified.
+    package func requireValid(_ identity: S3Identity) throws(S3Error) {
+        guard let caller = identity.recorded else { return }
+        _ = try recorded?.renewed(caller, accessKey: identity.accessKey, nowMilliseconds: clock())
+    }
+
+    /// Every interface finds its callers here.
+    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`, `.identityDisabled`.
     package func credential(
         accessKey: String, token: String? = nil, nowMilliseconds: UInt64
     ) throws(S3Error) -> S3Credential {
         if token == nil, let credential = credentials[accessKey] { return credential }
         if let credential = try recorded?.credential(accessKey: accessKey, token: token, nowMilliseconds: nowMilliseconds) {
+            if credential.recorded?.caller.isDisabled == true { throw .identityDisabled }
             return credential
         }
         throw token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid

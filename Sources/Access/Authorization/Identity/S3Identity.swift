@@ -38,6 +38,12 @@ package struct S3Identity: Sendable, Hashable {
         LeaseReference(id, account: owner.canonicalID, holder: isRoot ? "" : actor)
     }
 
+    /// Whom the caller's leases count against. See `LeaseRecord.user`.
+    package var leaseUser: String {
+        guard let caller = recorded?.caller, caller.principal.kind != .root else { return "" }
+        return caller.lastingRecordKey ?? LeaseRecord.guestsOfRoot
+    }
+
     /// As policies see the caller.
     package var principal: Principal {
         if let recorded { return recorded.caller.principal }

@@ -97,7 +97,7 @@ extension S3Service {
         return IAMCall(
             fields.string("Action") ?? "",
             fields.items.map { (name: $0.name, value: String(decoding: $0.value ?? [], as: UTF8.self)) },
-            identity: identity, nowMilliseconds: now, context: context(of: request, by: identity))
+            identity: identity, nowMilliseconds: configuration.clock(), context: context(of: request, by: identity))
     }
 
     /// What conditions ask of a request that is no operation of S3.

@@ -96,31 +96,33 @@ extension S3Operations {
         switch try read.plan(found.info) {
         case .notModified(let headers): return HTTPResponse(status: .notModified, headers: headers)
         case .send(let status, let headers, let range):
-            let body = try await Self.body(of: found.body, range: range, request: request)
+            let body = try await self.body(of: found.body, range: range, request: request)
             return HTTPResponse(status: status, headers: headers, body: body)
         }
     }
 
     /// The first piece is read before the status line is sent, so that a damaged body is a 500 wherever it can be.
-    private static func body(
+    private func body(
         of reader: Plaintext, range: Range<UInt64>, request: ClientRequest
     ) async throws(S3Error) -> HTTPResponseBody {
         let first = try await request.answering { () async throws(EngineError) in
             try await reader.next(in: range, at: range.lowerBound, maxByteCount: HTTPResponsePiece.firstByteCountMax)
         }
         if UInt64(first.readableBytes) == range.upperBound - range.lowerBound { return .bytes(first) }
-        return .streamed(byteCount: range.upperBound - range.lowerBound) { writer in
-            try await send(reader, range: range, first: first, to: writer)
+        return .streamed(byteCount: range.upperBound - range.lowerBound) { [self, identity = request.identity] writer in
+            try await send(reader, range: range, first: first, to: writer, for: identity)
         }
     }
 
     /// A failure breaks the transfer off: never wrong bytes, never a short object.
-    private static func send(
-        _ reader: Plaintext, range: Range<UInt64>, first: ByteBuffer, to writer: any HTTPResponseWriter
+    private func send(
+        _ reader: Plaintext, range: Range<UInt64>, first: ByteBuffer, to writer: any HTTPResponseWriter,
+        for identity: S3Identity
     ) async throws {
         var offset = range.lowerBound + UInt64(first.readableBytes)
         var pieceByteCountMax = try await writer.write(first)
         while offset < range.upperBound {
+            try access.credentials.requireValid(identity)
             let piece = try await reader.next(in: range, at: offset, maxByteCount: pieceByteCountMax)
             offset += UInt64(piece.readableBytes)
             pieceByteCountMax = try await writer.write(piece)

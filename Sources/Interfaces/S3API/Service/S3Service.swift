@@ -167,6 +167,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                         // As long as it takes, the caller's rights may go.
                         let document = try await request.body.collect(upTo: Self.documentByteCountMax)
                         request.body = .collected(document.bytes, document.digests)
+                        try authority.credentials.requireValid(request.identity)
                         request.facts = try await operations.access.decidedAgain(request.facts)
                     }
                     let answer = try await perform(request)

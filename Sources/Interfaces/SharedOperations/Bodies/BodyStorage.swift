@@ -89,6 +89,7 @@ extension ObjectOperations {
             let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 var piece: ByteBuffer? = first
                 while let bytes = piece {
+                    try access.credentials.requireValid(request.identity)
                     hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
                     if bytes.readableBytes > 0 {
                         try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
@@ -105,7 +106,8 @@ extension ObjectOperations {
 
     /// Decides once more, because reading from the client may have taken long, and the caller's keys or a policy may be gone.
     private func afterBody(of request: ClientRequest) async throws(S3Error) -> ClientRequest {
-        request.isDecidedByPolicies ? try await access.decidedAgain(request) : request
+        try access.credentials.requireValid(request.identity)
+        return request.isDecidedByPolicies ? try await access.decidedAgain(request) : request
     }
 
     /// Makes the write that names the content. If users or policies change meanwhile, it is made once more, unless the content is in the body
@@ -126,6 +128,7 @@ extension ObjectOperations {
         let writer = cipher.map { EncryptingWriter(plain, $0, part: part) } ?? plain
         do throws(S3Error) {
             try await write(writer)
+            try access.credentials.requireValid(request.identity)
             return try await request.answering { () async throws(EngineError) in try await writer.finish() }
         } catch {
             await writer.abort()
