@@ -58,6 +58,8 @@ package struct ApplyBench {
         index = machine.appliedIndex
     }
 
+    package func results(of node: NodeID) throws -> [SessionResult] { try machine.results(of: node, in: store.makeSnapshot()) }
+
     package func versionCount() throws -> UInt64 {
         let reader = MetadataReader(store.makeSnapshot(), tier: .all)
         guard let bucket = try reader.bucket(named: TestOperations.bucket) else { return 0 }

@@ -99,13 +99,15 @@ package struct Proposal: Sendable, Hashable {
     /// As in `SessionOperation`.
     package var operation: [UInt8]
     package var level: WriteLevel
+    package var mayHaveLargeOutcome: Bool
     /// When the caller has to be told something.
     package var deadline: ClockReading
 
     package init(
         token: RequestToken, kind: SessionOperation.Kind = .metadata, operation: [UInt8], level: WriteLevel = .majority,
-        deadline: ClockReading
+        mayHaveLargeOutcome: Bool = false, deadline: ClockReading
     ) {
+        self.mayHaveLargeOutcome = mayHaveLargeOutcome
         self.token = token
         self.kind = kind
         self.operation = operation

@@ -149,6 +149,16 @@ package protocol KeyValueTransaction: AnyObject, KeyValueReader {
     /// All that is gathered so far, to come back to. Rolling back makes later savepoints invalid.
     var savepoint: TransactionSavepoint { get }
     func rollBack(to savepoint: TransactionSavepoint)
+    /// See `TransactionWork`. Rolling back does not lower it. Whoever moves a cursor adds its steps.
+    var workByteCount: Int { get set }
+}
+
+/// A measure of the memory and time that a transaction has taken: the bytes of its reads and writes, and a charge for each access.
+/// It depends on what its user has cached, so it may decide where a batch ends, but never what is written.
+package enum TransactionWork {
+    package static var accessByteCount: Int { 1 << 10 }
+    /// A batch ends with the operation that reaches this. Committing it takes a few times as much memory.
+    package static var batchByteCountMax: Int { 16 << 20 }
 }
 
 package struct TransactionSavepoint {

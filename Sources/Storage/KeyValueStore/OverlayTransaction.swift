@@ -39,18 +39,27 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
 
     package func rollBack(to savepoint: TransactionSavepoint) { overlay.rollBack(to: savepoint.overlay) }
 
+    package var workByteCount: Int {
+        get { overlay.workByteCount }
+        set { overlay.workByteCount = newValue }
+    }
+
     package func read(
         _ key: [UInt8], in family: ColumnFamily, tier: ReadTier, _ body: (RawSpan) -> Void
     ) throws(KeyValueStoreError) -> Bool {
         overlay.prepareToRead(family)
-        if let isThere = overlay.read(key, in: family, body) { return isThere }
-        if mayWait { return try base.read(key, in: family, tier: tier, body) }
         var byteCount = 0
-        let isThere = try base.read(key, in: family, tier: .memory) { value in
+        defer { overlay.workByteCount &+= TransactionWork.accessByteCount &+ byteCount }
+        let written = overlay.read(key, in: family) { value in
             byteCount = value.byteCount
             body(value)
         }
-        guard byteCount <= Self.nonblockingValueByteCountMax else { throw .wouldBlock }
+        if let written { return written }
+        let isThere = try base.read(key, in: family, tier: mayWait ? tier : .memory) { value in
+            byteCount = value.byteCount
+            body(value)
+        }
+        guard mayWait || byteCount <= Self.nonblockingValueByteCountMax else { throw .wouldBlock }
         return isThere
     }
 
@@ -58,8 +67,16 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?, tier: ReadTier
     ) throws(KeyValueStoreError) -> OverlayCursor<Base.Cursor> {
         guard mayWait else { throw .wouldBlock }
+        overlay.workByteCount &+= TransactionWork.accessByteCount
         let cursor = try base.makeCursor(in: family, from: lowerBound, to: upperBound, tier: tier)
         return OverlayCursor(base: cursor, overlay: overlay.cursor(in: family, from: lowerBound, to: upperBound))
+    }
+}
+
+extension KeyValueSnapshot {
+    /// For running code that needs a transaction on this state. It must not be committed.
+    package func makeScratchTransaction(familyCount: Int) -> OverlayTransaction<Self> {
+        OverlayTransaction(base: self, familyCount: familyCount)
     }
 }
 

@@ -49,6 +49,7 @@ struct TransactionOverlay {
 
     /// Of the committed state: writes of the same batch that lie in one of them stay.
     var deletedRanges: [DeletedRange] = []
+    var workByteCount = 0
     private var families: [Family]
     /// Keys and values of all writes.
     private var bytes: [UInt8] = []
@@ -67,6 +68,7 @@ struct TransactionOverlay {
         let start = bytes.count
         let keyEnd = start + key.count
         let byteCount = unsafe key.count + (value?.count ?? 0)
+        workByteCount &+= TransactionWork.accessByteCount &+ byteCount
         bytes.append(addingCapacity: byteCount) { room in
             unsafe room.withUnsafeMutableBufferPointer { buffer, initializedCount in
                 // `copyMemory` stays within the room, which was made for the two.

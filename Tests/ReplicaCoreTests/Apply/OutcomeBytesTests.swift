@@ -23,7 +23,7 @@ struct OutcomeBytesTests {
             }
             expected.append(outcome)
         }
-        let results = try bench.machine.results(of: NodeID(1))
+        let results = try bench.results(of: NodeID(1))
         #expect(results.map(\.outcome) == expected)
         let kinds = Set(expected.map { "\($0)".prefix(90) })
         #expect(kinds.count > 2, "\(kinds)")

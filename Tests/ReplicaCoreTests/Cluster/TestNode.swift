@@ -350,7 +350,8 @@ final class TestNode {
             self.machine = machine
             self.reception = nil
             installCount += 1
-            pipeline.installed(InstalledState(state: machine.state, results: try machine.results(of: node)))
+            pipeline.installed(
+                InstalledState(state: machine.state, results: try machine.results(of: node, in: store.makeSnapshot())))
         } catch { answer(.installFailed(detail: "\(error)"), at: now) }
     }
 

@@ -24,7 +24,7 @@ extension RestoreBench {
     fileprivate mutating func write<Request: WriteRequest>(_ request: Request) throws -> Request.Reply {
         let result = try operation(3, MetadataOperation(opID: 1, timestamp: 1000, change: request.change).encoded)
         guard case .applied(let outcome)? = result else { throw UnexpectedResult(result: "not applied") }
-        let kept = try ReplicatedStateMachine(loading: store.makeSnapshot()).results(of: NodeID(3))
+        let kept = try ReplicatedStateMachine(loading: store.makeSnapshot()).results(of: NodeID(3), in: store.makeSnapshot())
         #expect(kept.last?.outcome == outcome)
         return Request.unwrap(try outcome.results[0].get())
     }

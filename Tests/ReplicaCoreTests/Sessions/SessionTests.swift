@@ -32,7 +32,7 @@ struct SessionTests {
                 1, sequenceNumber: sequenceNumber, mark: 1, try TestOperations.put("k\(sequenceNumber)", sequenceNumber))
         }
         #expect(try bench.versionCount() == 5)
-        #expect(try bench.machine.results(of: NodeID(1)).map(\.sequenceNumber.rawValue) == [1, 2, 3, 4, 5])
+        #expect(try bench.results(of: NodeID(1)).map(\.sequenceNumber.rawValue) == [1, 2, 3, 4, 5])
     }
 
     @Test("Results below the mark go, and what comes again from below it does nothing")
@@ -43,7 +43,7 @@ struct SessionTests {
             try bench.operation(1, sequenceNumber: sequenceNumber, mark: 1, try TestOperations.put("k", sequenceNumber))
         }
         try bench.operation(1, sequenceNumber: 5, mark: 4, try TestOperations.put("k", 5))
-        #expect(try bench.machine.results(of: NodeID(1)).map(\.sequenceNumber.rawValue) == [4, 5])
+        #expect(try bench.results(of: NodeID(1)).map(\.sequenceNumber.rawValue) == [4, 5])
         #expect(try bench.operation(1, sequenceNumber: 2, mark: 1, try TestOperations.put("k", 2)) == .acknowledged)
         try bench.reload()
         #expect(try bench.operation(1, sequenceNumber: 3, mark: 1, try TestOperations.put("k", 3)) == .acknowledged)
@@ -111,7 +111,7 @@ struct SessionTests {
         try bench.apply(.openSession(third))
         try bench.operation(1, start: 3, sequenceNumber: 1, mark: 1, put)
         #expect(try bench.apply(.openSession(third)).sessions == [.opened(third)])
-        #expect(try bench.machine.results(of: NodeID(1)).count == 1)
+        #expect(try bench.results(of: NodeID(1)).count == 1)
     }
 
     @Test("A node that is no member opens no session")

@@ -8,7 +8,7 @@ package struct ApplyReport: Sendable, Equatable {
     package var index: LogIndex
     /// Of that entry.
     package var term: Term
-    /// Of every operation among the entries, in their order.
+    /// Of the operations among the entries that were asked for, in their order.
     package var operations: [AppliedOperation] = []
     /// Sessions that began and ended, in order.
     package var sessions: [SessionChange] = []

@@ -1,9 +1,12 @@
+import KeyValueStore
 package import Raft
 
 /// How much one batch of applied entries may hold. The first entry always fits.
 package struct ApplyLimits: Hashable, Sendable {
     package var countMax: Int
     package var byteCountMax: Int
+    /// A small entry can read or write much, which shows only while it is applied.
+    package var workByteCountMax = TransactionWork.batchByteCountMax
 
     package init(countMax: Int = 4096, byteCountMax: Int = 4 << 20) {
         self.countMax = countMax
@@ -13,7 +16,7 @@ package struct ApplyLimits: Hashable, Sendable {
 
 /// What comes next of the committed entries.
 package enum ApplyStep: Sendable {
-    /// Apply these, the first ones, in one transaction.
+    /// Apply these, the first ones, in one transaction, or as many of them as `ApplyLimits.workByteCountMax` allows.
     case batch([Entry])
     /// Get the file, and let its state take the place of this one at the entry, the first one.
     case replacement(StateReplacement, Entry)

@@ -84,27 +84,34 @@ package struct ReplicatedStateMachine {
     }
 
     /// The results that the session of a node keeps, in order: what a replica whose state was replaced learns of its operations from.
-    package func results(of node: NodeID) throws(MetadataStoreFailure) -> [SessionResult] {
+    package func results(of node: NodeID, in reader: some KeyValueReader) throws(MetadataStoreFailure) -> [SessionResult] {
         guard let place = sessions.place(of: node) else { return [] }
         let mark = sessions[place].record.mark
         var results: [SessionResult] = []
         for page in sessions[place].pages {
-            results += try Self.results(of: page).filter { $0.sequenceNumber >= mark }.sorted {
+            results += try Self.results(of: page, node, reader).filter { $0.sequenceNumber >= mark }.sorted {
                 $0.sequenceNumber < $1.sequenceNumber
             }
         }
         return results
     }
 
-    private static func results(of page: ResultPage) throws(MetadataStoreFailure) -> [SessionResult] {
+    private static func results(of page: ResultPage, _ node: NodeID, _ reader: some KeyValueReader) throws(MetadataStoreFailure)
+        -> [SessionResult]
+    {
+        var page = page
+        try page.load(of: node, from: reader)
         do throws(DecodingFault) { return try page.decode() } catch {
             throw .damaged(RecordDamage("result", error.description))
         }
     }
 
-    private func result(_ sequenceNumber: SequenceNumber, _ place: Int) throws(MetadataStoreFailure) -> SessionResult {
+    private func result(_ sequenceNumber: SequenceNumber, _ place: Int, _ reader: some KeyValueReader)
+        throws(MetadataStoreFailure) -> SessionResult
+    {
         let page = sessions[place].pages[sessions[place].place(ofPage: ResultPage.number(of: sequenceNumber))]
-        guard let result = try Self.results(of: page).first(where: { $0.sequenceNumber == sequenceNumber }) else {
+        let results = try Self.results(of: page, sessions[place].record.session.node, reader)
+        guard let result = results.first(where: { $0.sequenceNumber == sequenceNumber }) else {
             throw .damaged(RecordDamage("result", "it is missing"))
         }
         return result
@@ -150,20 +157,26 @@ package struct ReplicatedStateMachine {
 
     /// Applies entries that follow the applied index. The commit of the transaction must follow.
     ///
+    /// - Parameter workByteCountMax: the batch ends with the entry that reaches it. The report's index says which that was.
+    /// - Parameter proposer: only the operations of this process are reported, since nobody here waits for others. Nil: all are.
     /// - Precondition: there is at least one, and no gap.
     /// - Throws: the batch is lost, and so is this value.
     package mutating func apply(
-        _ entries: [Entry], in transaction: some KeyValueTransaction
+        _ entries: [Entry], in transaction: some KeyValueTransaction, workByteCountMax: Int = .max,
+        for proposer: Proposer? = nil
     ) throws(ApplyFailure) -> ApplyReport {
         precondition(!entries.isEmpty, "a batch of nothing")
         var report = ApplyReport(index: appliedIndex, term: term)
         report.operations.reserveCapacity(entries.count)
+        var count = 0
         for entry in entries {
             precondition(entry.index == appliedIndex.next && entry.term >= term, "the log is applied in order, without gaps")
-            try apply(entry, in: transaction, &report)
+            try apply(entry, for: proposer, in: transaction, &report)
             pass(entry)
+            count += 1
+            if transaction.workByteCount >= workByteCountMax { break }
         }
-        finish(entries[entries.count - 1], in: transaction, &report)
+        finish(entries[count - 1], in: transaction, &report)
         return report
     }
 
@@ -200,7 +213,26 @@ package struct ReplicatedStateMachine {
         sessions.forgetStored()
     }
 
-    /// Writes all that replication keeps to the store that was adopted, with the result of the entry that asked for it.
+    /// Copies the sessions' results to the store that was adopted, in as many transactions as their size needs.
+    mutating func copyResults<Store: KeyValueStore>(
+        from old: some KeyValueReader, to store: Store, in transaction: inout Store.Transaction
+    ) throws(MetadataStoreFailure) {
+        for place in sessions.sessions.indices {
+            let node = sessions[place].record.session.node
+            for var page in sessions[place].pages {
+                try page.load(of: node, from: old)
+                _ = metadata.putReplicationRecord(
+                    page.bytes, for: ReplicationKeys.results(node, page: page.number), replacing: nil, in: transaction)
+                guard transaction.workByteCount >= TransactionWork.batchByteCountMax else { continue }
+                do throws(KeyValueStoreError) { try store.commit(transaction, durability: .buffered) } catch {
+                    throw .store(error)
+                }
+                transaction = store.makeTransaction()
+            }
+        }
+    }
+
+    /// Writes the rest of what replication keeps to the store that was adopted, with the result of the entry that asked for it.
     mutating func finishReplacement(
         of old: some KeyValueReader, at entry: Entry, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
     ) throws(ApplyFailure) {
@@ -219,7 +251,8 @@ package struct ReplicatedStateMachine {
         else { preconditionFailure("a replacement of the state outside of a session") }
         advance(place, to: operation.mark, in: transaction)
         let outcome = MetadataOutcome.change(.success(.done))
-        sessions[place].keep(SessionResult(sequenceNumber: operation.sequenceNumber, index: entry.index, outcome: outcome))
+        let kept = SessionResult(sequenceNumber: operation.sequenceNumber, index: entry.index, outcome: outcome)
+        do throws(MetadataStoreFailure) { try sessions[place].keep(kept, in: transaction) } catch { throw .store(error) }
         report.operations.append(
             AppliedOperation(
                 index: entry.index, session: operation.session, sequenceNumber: operation.sequenceNumber,
@@ -236,7 +269,7 @@ package struct ReplicatedStateMachine {
     }
 
     private mutating func apply(
-        _ entry: Entry, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
+        _ entry: Entry, for proposer: Proposer?, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
     ) throws(ApplyFailure) {
         switch entry.type {
         case .configurationChange: changeMembers(entry, in: transaction, &report)
@@ -254,7 +287,9 @@ package struct ReplicatedStateMachine {
             case .settleRestores(let index): settleRestores(upTo: index, in: transaction, &report)
             case .topology(let update): changeTopology(update, in: transaction, &report)
             case .operation(let operation):
-                let result = try apply(operation, entry, in: transaction, &report)
+                let isAwaited = proposer?.owns(operation.session) ?? true
+                let result = try apply(operation, entry, isAwaited: isAwaited, in: transaction, &report)
+                guard isAwaited else { return }
                 report.operations.append(
                     AppliedOperation(
                         index: entry.index, session: operation.session, sequenceNumber: operation.sequenceNumber, result: result
@@ -266,7 +301,8 @@ package struct ReplicatedStateMachine {
     // MARK: Operations
 
     private mutating func apply(
-        _ operation: SessionOperation, _ entry: Entry, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
+        _ operation: SessionOperation, _ entry: Entry, isAwaited: Bool, in transaction: some KeyValueTransaction,
+        _ report: inout ApplyReport
     ) throws(ApplyFailure) -> OperationResult {
         guard let place = openPlace(of: operation.session) else { return .sessionExpired }
         advance(place, to: operation.mark, in: transaction)
@@ -274,8 +310,9 @@ package struct ReplicatedStateMachine {
         let sequenceNumber = operation.sequenceNumber
         guard sequenceNumber >= mark else { return .acknowledged }
         if sessions[place].has(sequenceNumber) {
+            guard isAwaited else { return .acknowledged }
             do throws(MetadataStoreFailure) {
-                let result = try result(sequenceNumber, place)
+                let result = try result(sequenceNumber, place, transaction)
                 return .repeated(result.index, result.outcome)
             } catch { throw .store(error) }
         }
@@ -288,7 +325,8 @@ package struct ReplicatedStateMachine {
         case .restore:
             outcome = try perform(Array(operation.operation), of: operation.session, entry, in: transaction, &report)
         }
-        sessions[place].keep(SessionResult(sequenceNumber: sequenceNumber, index: entry.index, outcome: outcome))
+        let kept = SessionResult(sequenceNumber: sequenceNumber, index: entry.index, outcome: outcome)
+        do throws(MetadataStoreFailure) { try sessions[place].keep(kept, in: transaction) } catch { throw .store(error) }
         return .applied(outcome)
     }
 

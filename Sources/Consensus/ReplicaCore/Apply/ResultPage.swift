@@ -1,3 +1,4 @@
+import KeyValueStore
 import MetadataState
 import Raft
 
@@ -10,6 +11,8 @@ struct ResultPage {
     static let layoutVersion: UInt8 = 2
     /// Sequence numbers of a page.
     static let sequenceNumberCount: UInt64 = 16
+    /// Between batches, a larger page is only in the store. A whole window then takes 8 MiB of memory, although it can hold 16 GiB.
+    private static let residentByteCountMax = 8 << 10
 
     let number: UInt64
     /// What the stored record counts in the digest; nil: it is not stored yet.
@@ -18,7 +21,7 @@ struct ResultPage {
     private(set) var isChanged = false
     /// One bit for each sequence number that has a result.
     private var present: UInt16 = 0
-    /// The value. Results follow one another in the order of the log, so that a new one is appended.
+    /// The value. Results follow one another in the order of the log, so that a new one is appended. Empty: see `load`.
     private(set) var bytes: [UInt8]
 
     init(number: UInt64) {
@@ -37,6 +40,19 @@ struct ResultPage {
             guard present & bit == 0 else { throw .invalid(field: "sequenceNumber") }
             present |= bit
         }
+        stored(contribution)
+    }
+
+    var isResident: Bool { !bytes.isEmpty }
+
+    /// Brings the value back into memory, if it is only in the store.
+    mutating func load(of node: NodeID, from reader: some KeyValueReader) throws(MetadataStoreFailure) {
+        if isResident { return }
+        let key = ReplicationKeys.results(node, page: number)
+        guard let value = try StoredReplication.read(reader, key),
+            RecordHash.contribution(KeySchema.system, key, value) == contribution
+        else { throw .damaged(RecordDamage("result", "it is missing or has changed")) }
+        bytes = value
     }
 
     static func number(of sequenceNumber: SequenceNumber) -> UInt64 { sequenceNumber.rawValue / sequenceNumberCount }
@@ -50,11 +66,12 @@ struct ResultPage {
 
     func has(_ sequenceNumber: SequenceNumber) -> Bool { present & Self.bit(sequenceNumber) != 0 }
 
-    /// - Precondition: the sequence number is of this page, and has no result.
+    /// - Precondition: the sequence number is of this page, and has no result. The page is resident.
     mutating func append(_ result: SessionResult) {
         precondition(
             Self.number(of: result.sequenceNumber) == number && !has(result.sequenceNumber),
             "a result is duplicated or belongs to another page")
+        precondition(isResident, "a result is added to a page that was not loaded")
         if bytes.count == 1 { bytes.reserveCapacity(Int(Self.sequenceNumberCount) * 80) }
         present |= Self.bit(result.sequenceNumber)
         isChanged = true
@@ -67,12 +84,7 @@ struct ResultPage {
     mutating func stored(_ contribution: StateDigest) {
         self.contribution = contribution
         isChanged = false
-    }
-
-    /// It is in no store.
-    mutating func forgetStored() {
-        contribution = nil
-        isChanged = true
+        if bytes.count > Self.residentByteCountMax { bytes = [] }
     }
 
     /// The results, in the order of the log.

@@ -4,7 +4,7 @@ import Raft
 
 /// The sessions of the replicated state: what makes an operation that is sent twice take effect once.
 ///
-/// Small: the results of a session lie within its window, and go when their proposer has acknowledged them.
+/// The results of a session lie within its window, and go when their proposer has acknowledged them.
 struct SessionTable {
     struct Session {
         var record: SessionRecord
@@ -28,12 +28,13 @@ struct SessionTable {
         }
 
         /// - Precondition: `has(result.sequence number)` is false.
-        mutating func keep(_ result: SessionResult) {
+        mutating func keep(_ result: SessionResult, in reader: some KeyValueReader) throws(MetadataStoreFailure) {
             let number = ResultPage.number(of: result.sequenceNumber)
             let place = place(ofPage: number)
             if place == pages.count || pages[place].number != number {
                 pages.insert(ResultPage(number: number), at: place)
             }
+            if !pages[place].isResident { try pages[place].load(of: record.session.node, from: reader) }
             pages[place].append(result)
         }
     }
@@ -77,12 +78,11 @@ struct SessionTable {
         _modify { yield &sessions[place] }
     }
 
-    /// Another store takes the place of the one that they are in.
+    /// Another store takes the place of the one that they are in. Their pages must be copied to it.
     mutating func forgetStored() {
         for place in sessions.indices {
             sessions[place].contribution = nil
             sessions[place].isChanged = true
-            for page in sessions[place].pages.indices { sessions[place].pages[page].forgetStored() }
         }
     }
 

@@ -45,7 +45,7 @@ struct PendingProposals: Sendable {
         var index: LogIndex?
     }
 
-    /// By sequence number, from `base` on; nil: it has its outcome.
+    /// By sequence number, from `base` on; nil: it has its outcome, or the number is unused.
     private var slots: [Write?] = []
     private var base = SequenceNumber(1)
     /// Those before are nil; they go when they are many.
@@ -83,6 +83,13 @@ struct PendingProposals: Sendable {
         slots.append(write)
         count += 1
         byteCount += write.operation.count
+    }
+
+    /// Leaves the other sequence numbers of the newest write's `ResultPage` unused. Each later result in that page would store this
+    /// write's result again. Numbers are not wasted while the window is filling up.
+    mutating func endPage() {
+        guard spanCount < Int(SessionLimits.windowCount) / 4 else { return }
+        while !nextSequenceNumber.rawValue.isMultiple(of: ResultPage.sequenceNumberCount) { slots.append(nil) }
     }
 
     mutating func remove(_ sequenceNumber: SequenceNumber) -> Write? {

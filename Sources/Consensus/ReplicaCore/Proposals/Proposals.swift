@@ -58,6 +58,7 @@ struct Proposals: Sendable {
             local.effects.append(.complete(proposal.token, .refused(rejection)))
         } else {
             writes.add(PendingProposals.Write(proposal))
+            if proposal.mayHaveLargeOutcome { writes.endPage() }
         }
     }
 

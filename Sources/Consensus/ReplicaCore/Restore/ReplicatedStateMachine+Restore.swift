@@ -76,6 +76,7 @@ extension ReplicatedStateMachine {
             try metadata.beginLineage(replacement.restore.lineage, replacing: outside, in: transaction)
             try metadata.leaveCluster(in: transaction)
             try adopt(metadata, in: transaction)
+            try copyResults(from: old, to: store, in: &transaction)
         } catch { throw .store(error) }
         restore.preparation = nil
         restore.unsettled.append(RestoreState.Unsettled(index: entry.index, file: replacement.file))

@@ -24,6 +24,16 @@ package struct SessionID: Hashable, Comparable, Sendable {
     package var next: SessionID { SessionID(node: node, start: start, generation: generation + 1) }
 }
 
+/// One process of a node. Its callers wait only for operations of its own sessions.
+package struct Proposer: Sendable {
+    package let node: NodeID
+    private let start: UInt64
+
+    package init(node: NodeID, start: UInt64) { (self.node, self.start) = (node, start) }
+
+    package func owns(_ session: SessionID) -> Bool { session.node == node && session.start == start }
+}
+
 /// The number of an operation within its session, from 1 on.
 package struct SequenceNumber: Hashable, Comparable, Sendable {
     package var rawValue: UInt64

@@ -101,13 +101,13 @@ final class GroupWriter: Sendable {
         }
     }
 
-    /// Commits the writes in as few groups as possible: one, unless one of them meets damage.
+    /// Commits the writes in as few groups as possible: one, unless one of them meets damage or they do much work.
     private func write(_ batch: [PendingWrite], _ machine: inout MetadataStateMachine) {
         var groups = [space.admit(batch) { answer([$0], .failure($1)) }[...]]
         while let group = groups.popLast() {
             if group.isEmpty { continue }
             switch commit(group, &machine) {
-            case .committed: continue
+            case .committed(let count): if count < group.count { groups.append(group.dropFirst(count)) }
             case .damaged(let position, let failure):
                 let write = group[position]
                 logger.error(
@@ -127,7 +127,8 @@ final class GroupWriter: Sendable {
     }
 
     private enum GroupResult {
-        case committed
+        /// The first so many.
+        case committed(count: Int)
         /// Nothing was committed, and the state machine must be loaded anew.
         case damaged(at: Int, MetadataStoreFailure)
         case failed(KeyValueStoreError)
@@ -145,6 +146,7 @@ final class GroupWriter: Sendable {
                 outcomes.append(
                     try machine.apply(write.operation, at: machine.appliedIndex + 1, in: transaction, effects: &effects))
             } catch { return .damaged(at: position, error) }
+            if transaction.workByteCount >= TransactionWork.batchByteCountMax { break }
         }
         machine.finishBatch(in: transaction)
         let start = NIODeadline.now()
@@ -152,12 +154,13 @@ final class GroupWriter: Sendable {
             try makeDurable(store, transaction)
         } catch { return .failed(error) }
         metrics.committed(
-            batchCount: group.count, nanoseconds: (NIODeadline.now() - start).nanoseconds, appliedIndex: machine.appliedIndex)
+            batchCount: outcomes.count, nanoseconds: (NIODeadline.now() - start).nanoseconds, appliedIndex: machine.appliedIndex
+        )
         publication.publish(store.makeSnapshot(), applied: machine.applied, after: effects)
         // After the publication: see `BodyLifetimes`.
         lifetimes.release(effects.releasedBodies)
         for (write, outcome) in zip(group, outcomes) { answer([write], .success(outcome)) }
-        return .committed
+        return .committed(count: outcomes.count)
     }
 
     // MARK: Failures

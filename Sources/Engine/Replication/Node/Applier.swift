@@ -9,7 +9,7 @@ import RaftStorage
 import ReplicaCore
 import Synchronization
 
-/// What changes the state: applies committed entries, as many as wait in one batch, and publishes what readers see.
+/// What changes the state: applies committed entries, in batches within `ApplyLimits`, and publishes what readers see.
 ///
 /// ```
 ///   entries ─► apply each ─► commit (one batch, applied index inside) ─► publish the view ─► report
@@ -59,7 +59,7 @@ final class Applier: Sendable {
     }
 
     private let storage: StateStorage
-    private let node: NodeID
+    private let proposer: Proposer
     private let supportedVersion: ClusterVersion
     private let limits: ApplyLimits
     private let publication: EnginePublication
@@ -74,12 +74,12 @@ final class Applier: Sendable {
 
     init(
         store: RocksDBStore, machine: ReplicatedStateMachine, storage: StateStorage, configuration: RaftNodeConfiguration,
-        publication: EnginePublication, bodies: NodeBodies, metrics: ReplicationMetrics,
+        start: UInt64, publication: EnginePublication, bodies: NodeBodies, metrics: ReplicationMetrics,
         onEvent: @escaping @Sendable (Event) -> Void
     ) {
         state = Mutex(State(store: store, machine: machine))
         self.storage = storage
-        node = configuration.nodeID
+        proposer = Proposer(node: configuration.nodeID, start: start)
         supportedVersion = configuration.replica.version
         limits = configuration.applyLimits
         self.publication = publication
@@ -116,14 +116,14 @@ final class Applier: Sendable {
             let transaction = next.store.makeNonblockingTransaction()
             // Effects are left to the thread: to publish a changed bucket, or to release a body, may need the disk.
             guard case .batch(let batch)? = try? next.machine.nextStep(of: entries[...], within: self.limits),
-                batch.count == entries.count, let report = try? next.machine.apply(batch, in: transaction),
+                batch.count == entries.count, let report = try? next.machine.apply(batch, in: transaction, for: proposer),
                 report.effects.isEmpty, (try? commit(transaction, of: report, next)) != nil
             else { return nil }
             state = next
             return report
         }
         guard case let report?? = report else { return nil }
-        finish(entries, report, since: begin)
+        finish(entries.count, report, since: begin)
         metrics.appliedAtOnce()
         return report
     }
@@ -188,8 +188,8 @@ final class Applier: Sendable {
             switch Result(catching: { () throws(ApplyFailure) in try nextStep(of: rest) }) {
             case .success(nil): return true
             case .success(.batch(let batch)?):
-                rest = rest.dropFirst(batch.count)
-                guard apply(batch) else { return false }
+                guard let count = apply(batch) else { return false }
+                rest = rest.dropFirst(count)
             case .success(.replacement(let replacement, let entry)?):
                 rest = rest.dropFirst()
                 guard apply(replacement, entry) else { return false }
@@ -205,21 +205,24 @@ final class Applier: Sendable {
         try state.withLock { state throws(ApplyFailure) in try state.machine.nextStep(of: entries, within: limits) }
     }
 
-    private func apply(_ batch: [Entry]) -> Bool {
+    /// - Returns: how many of the entries fitted into one transaction; nil after an error.
+    private func apply(_ batch: [Entry]) -> Int? {
         let begin = ContinuousClock.now
         do throws(ApplyFailure) {
             let report = try state.withLock { state throws(ApplyFailure) in
                 let transaction = state.store.makeTransaction()
-                let report = try state.machine.apply(batch, in: transaction)
+                let report = try state.machine.apply(
+                    batch, in: transaction, workByteCountMax: limits.workByteCountMax, for: proposer)
                 try commit(transaction, of: report, state)
                 return report
             }
-            finish(batch, report, since: begin)
+            let count = report.index.next - batch[0].index
+            finish(count, report, since: begin)
             onEvent(.applied(report))
-            return true
+            return count
         } catch {
             onEvent(.applyFailed(error))
-            return false
+            return nil
         }
     }
 
@@ -231,12 +234,12 @@ final class Applier: Sendable {
     }
 
     /// After the publication: see `BodyLifetimes`.
-    private func finish(_ batch: [Entry], _ report: ApplyReport, since begin: ContinuousClock.Instant) {
+    private func finish(_ entryCount: Int, _ report: ApplyReport, since begin: ContinuousClock.Instant) {
         if let restore = report.restore { bodies.hold.apply(restore) }
         bodies.ledger.applied(
             referenced: report.effects.referencedBodies, released: report.effects.releasedBodies, upTo: report.index)
         bodies.hold.lifetimes.release(report.effects.releasedBodies)
-        metrics.applied(batch.count, index: report.index, in: ContinuousClock.now - begin)
+        metrics.applied(entryCount, index: report.index, in: ContinuousClock.now - begin)
     }
 
     private func publish(_ state: State, _ effects: ApplyEffects) {
@@ -326,7 +329,9 @@ final class Applier: Sendable {
                 let old = state.store
                 state = State(store: store, machine: machine)
                 old.close()
-                return .success(InstalledState(state: machine.state, results: try machine.results(of: node)))
+                let isAwaited = machine.state.sessions.contains(where: proposer.owns)
+                let results = isAwaited ? try machine.results(of: proposer.node, in: snapshot) : []
+                return .success(InstalledState(state: machine.state, results: results))
             } catch { return .failure(InstallFailure(detail: "\(error)")) }
         }
         switch result {

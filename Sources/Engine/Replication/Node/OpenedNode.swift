@@ -169,7 +169,7 @@ extension RaftNode {
             let metrics = ReplicationMetrics()
             let applier = Applier(
                 store: store, machine: machine, storage: storage, configuration: configuration,
-                publication: publication, bodies: bodies, metrics: metrics
+                start: contents.startCount, publication: publication, bodies: bodies, metrics: metrics
             ) { relay.post(.applier($0)) }
             return OpenedNode(
                 configuration: informed, identity: contents.identity, identityFile: identityFile, storage: storage,

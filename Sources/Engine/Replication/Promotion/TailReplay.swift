@@ -56,9 +56,12 @@ struct TailReplay {
                 switch step {
                 case .batch(let batch):
                     let transaction = store.makeTransaction()
-                    _ = try machine.apply(batch, in: transaction)
+                    // Starts count from 1, so no result is reported.
+                    let report = try machine.apply(
+                        batch, in: transaction, workByteCountMax: configuration.applyLimits.workByteCountMax,
+                        for: Proposer(node: configuration.nodeID, start: 0))
                     try store.commit(transaction, durability: .buffered)
-                    entries = entries.dropFirst(batch.count)
+                    entries = entries.drop { $0.index <= report.index }
                 case .replacement(let replacement, let entry):
                     guard try replace(by: replacement, at: entry) else { return }
                     entries = entries.dropFirst()

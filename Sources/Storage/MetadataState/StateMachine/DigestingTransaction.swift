@@ -132,6 +132,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
             try cursor.seekToFirst()
         } catch { throw .failed(.store(error)) }
         while cursor.isValid {
+            transaction.workByteCount += TransactionWork.accessByteCount
             let key = cursor.withKey { $0.copy(0..<$0.byteCount) }
             switch cursor.withValue({ Self.decoded(key, $0, in: family, decode) }) {
             case .failure(let damage): throw .failed(.damaged(damage))

@@ -156,7 +156,7 @@ extension Simulation {
 
     private func results(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) -> [SessionResult] {
         do {
-            return try process.machine.results(of: node.id)
+            return try process.machine.results(of: node.id, in: node.store.makeSnapshot())
         } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot read its session: \(error)") }
     }
 

@@ -152,16 +152,18 @@ extension Simulation {
     private func apply(
         _ entries: [Entry], _ node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
-        process.applyQueue.removeFirst(entries.count)
         tally.count(.noInternalError)
         let report: ApplyReport
         do {
             let transaction = node.store.makeTransaction()
-            report = try process.machine.apply(entries, in: transaction)
+            report = try process.machine.apply(
+                entries, in: transaction, workByteCountMax: process.applyLimits.workByteCountMax,
+                for: Proposer(node: node.id, start: process.replica.local.start))
             try node.store.commit(transaction, durability: report.durability)
         } catch {
             throw InvariantViolation(.noInternalError, "node \(node.id) cannot apply \(entries[0].index): \(error)")
         }
+        process.applyQueue.removeFirst(report.index.next - entries[0].index)
         try checker?.applied(process.machine.appliedIndex, digest: process.machine.digest, on: node.id)
         try checkFeed(node, process, from: entries[0].index)
         appliedBodies(report.effects, node, process)

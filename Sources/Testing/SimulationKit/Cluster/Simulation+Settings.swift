@@ -99,7 +99,9 @@ extension Simulation {
     /// Another one for each process: batches need not end at the same entries on all nodes.
     func drawApplyLimits() -> ApplyLimits {
         guard settings.hasTinyLimits else { return ApplyLimits() }
-        return ApplyLimits(countMax: diskRandom.next(in: 1...12), byteCountMax: diskRandom.pick([256, 1_024, 4_096]))
+        var limits = ApplyLimits(countMax: diskRandom.next(in: 1...12), byteCountMax: diskRandom.pick([256, 1_024, 4_096]))
+        limits.workByteCountMax = 32 << 10
+        return limits
     }
 
     static let promotionGapCountMax = 20

@@ -124,7 +124,9 @@ extension Simulation {
         var operation = MetadataOperation(opID: call.number, timestamp: node.clock.wallMilliseconds(at: now), payload: payload)
         if attempt != nil { operation.cause = ChangeCause(actor: "client") }
         operation.cause?.request = attempt
-        let proposal = Proposal(token: begin(call), operation: operation.encoded, level: call.level, deadline: deadline(node))
+        let proposal = Proposal(
+            token: begin(call), operation: operation.encoded, level: call.level,
+            mayHaveLargeOutcome: call.number.isMultiple(of: 8), deadline: deadline(node))
         request(.propose(proposal), node)
     }
 
