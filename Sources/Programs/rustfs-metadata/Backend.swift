@@ -77,7 +77,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         let gate = TenantGate(gateSettings ?? GateSettings())
         self.gate = gate
         if gateSettings != nil { service.gate = gate }
-        metrics.registerGate(gate)
+        metrics.registerGate(gate, work: engine.gates)
         service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)
         service.acceptsSignatureVersion2 = configuration.s3.acceptsSignatureVersion2

@@ -1,10 +1,11 @@
 import AdminDocuments
+import Engines
 import Fairness
 import Telemetry
 
 extension PrometheusMetricsFactory {
     /// No tenant is named, because the metrics need no credentials.
-    func registerGate(_ gate: TenantGate) {
+    func registerGate(_ gate: TenantGate, work: WorkGates) {
         registerCollector {
             let figures = gate.figures
             return [
@@ -19,6 +20,9 @@ extension PrometheusMetricsFactory {
                 .counter(
                     "gate_throttled_requests", "Requests that the gate refused with SlowDown.",
                     figures.throttledCounts.values.reduce(UInt64(0), +)),
+                .gauge("gate_waiting_operations", "Costly operations waiting for their account's turn.", work.waitingCount),
+                .counter(
+                    "gate_throttled_operations", "Costly operations refused because too many were waiting.", work.refusedCount),
             ]
         }
     }

@@ -20,6 +20,7 @@ package final class LocalEngine: CoordinatedEngine {
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
+    package let gates = WorkGates(waitMilliseconds: nil)
     package let keyValuePath: String
     package let fileSystem: any FileSystem
     let writer: GroupWriter

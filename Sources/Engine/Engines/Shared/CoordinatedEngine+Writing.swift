@@ -11,7 +11,13 @@ extension CoordinatedEngine {
         switch payload {
         case .change(let change):
             let consistency = consistency == .eventual && isPredictable(change) ? consistency : .strong
-            guard let body = change.storedBody else { return submit(payload, consistency: consistency, completion: completion) }
+            guard let body = change.storedBody else {
+                // A small put is cheap, and too common to weigh.
+                if case .putObject = change, change.inlineByteCount <= 16 << 10 {
+                    return submit(payload, consistency: consistency, completion: completion)
+                }
+                return submitInTurn(payload, consistency: consistency, completion: completion)
+            }
             submit(payload, consistency: consistency) { [self] result in
                 // The body of a refused change is among the effects of its application. With an unknown outcome the record may
                 // turn up at the next start, which sweeps the body if it does not.
@@ -24,8 +30,8 @@ extension CoordinatedEngine {
         case .batchOps([]), .transaction([]): completion(.success(.batch([])))
         // Members of an older release know only single changes.
         case .transaction(let changes) where changes.count == 1:
-            submit(.change(changes[0]), consistency: .strong, completion: completion)
-        case .batchOps, .transaction: submit(payload, consistency: .strong, completion: completion)
+            submitInTurn(.change(changes[0]), consistency: .strong, completion: completion)
+        case .batchOps, .transaction: submitInTurn(payload, consistency: .strong, completion: completion)
         }
     }
 

@@ -11,6 +11,7 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
     var outside: OutsideBodyStore { get }
     /// Where reads run that may need the disk.
     var readThreads: NIOThreadPool { get }
+    var gates: WorkGates { get }
     /// The one way to ask what time it is for anything that is stored, expires or is deleted. Never suspends nor blocks.
     var time: TimeBounds { get }
     /// Whether `time` comes from a single clock, which nothing can outvote.

@@ -49,6 +49,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     package let deadlines: DeadlineClock
     package let outside: OutsideBodyStore
     package let readThreads: NIOThreadPool
+    package let gates: WorkGates
     package let node: RaftNode
 
     /// Which bodies this replica is missing, and what it has done about that.
@@ -111,6 +112,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         supportedVersion = configuration.node.replica.version
         writeLevel = configuration.writeLevel
         afterClosing = configuration.afterClosing
+        gates = WorkGates(waitMilliseconds: timeout)
         space = SpaceWatch(reserve)
         let replacements = ReplacementFiles(source: backupSource, threads: readThreads, logger: logger)
         node.applier.takeFiles { await replacements.write($0, to: $1) }
@@ -190,7 +192,9 @@ package final class ReplicatedEngine: CoordinatedEngine {
         operation.bodyHolders = holders
         if node.clusterVersion < .changeFeed { operation.cause = nil }
         let begin = BootClock.now
-        node.propose(operation.encoded, level: level, timeoutMilliseconds: milliseconds) { [metrics = node.metrics] outcome in
+        node.propose(
+            operation.encoded, level: level, mayHaveLargeOutcome: payload.mayHaveLargeOutcome, timeoutMilliseconds: milliseconds
+        ) { [metrics = node.metrics] outcome in
             metrics.wrote(nanoseconds: Int64(clamping: BootClock.now.nanoseconds - begin.nanoseconds))
             completion(outcome.result)
         }
