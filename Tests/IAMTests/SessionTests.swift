@@ -100,6 +100,32 @@ struct SessionTests {
     }
 
     @Test(
+        "Only a denial of everything disables a user's key or the role sessions that it began",
+        arguments: [
+            ("'Action':'*','Resource':'*'", true, true), ("'Action':'s3:*','Resource':'*'", false, false),
+            ("'Action':'*','Resource':'arn:aws:s3:::logs'", false, false), ("'NotAction':'sts:*','Resource':'*'", false, false),
+            ("'Action':'*','Resource':'*','Condition':{'Bool':{'aws:SecureTransport':'false'}}", false, false),
+            (
+                "'Action':'*','Resource':'*','Condition':{'DateLessThan':{'aws:TokenIssueTime':'2027-01-15T08:00:01Z'}}", false,
+                true
+            ),
+            (
+                "'Action':'*','Resource':'*','Condition':{'DateLessThan':{'aws:TokenIssueTime':'2027-01-15T08:00:00Z'}}", false,
+                false
+            ),
+        ])
+    func disabling(statement: String, endsKey: Bool, endsSession: Bool) throws {
+        let world = try world(Self.assume)
+        world.texts["ban"] = World.policy("{'Effect':'Deny',\(statement)}")
+        try world.run("PutUserPolicy UserName=alice PolicyName=ban PolicyDocument=$ban")
+        let key = try world.signedIn("alice")
+        let session = try world.directory.caller(try #require(world.sessions.last), now: world.now)
+        #expect(key.isDisabled == endsKey)
+        #expect(session.isDisabled == endsSession)
+        #expect(session.lastingRecordKey == "\(World.account)/user/\(key.principal.userID)")
+    }
+
+    @Test(
         "Who may assume a role",
         arguments: [
             (

@@ -141,6 +141,7 @@ import Testing
                 ("shortest time to live, ms", [LeaseLimits.ttlMilliseconds.lowerBound]),
                 ("longest time to live, ms", [LeaseLimits.ttlMilliseconds.upperBound]),
                 ("leases of an account", [LeaseLimits.countPerAccountMax]),
+                ("leases of a user", [LeaseLimits.countPerUserMax]),
                 ("objects of a lease", [LeaseLimits.objectCountMax]),
                 ("bytes of a description", [UInt64(VersionBody.externalByteCountMax)]),
                 ("bytes of all descriptions of an object, with their lengths", [UInt64(ExternalParts.byteCountMax)]),

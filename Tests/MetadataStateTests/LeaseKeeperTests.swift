@@ -35,10 +35,13 @@ import Testing
             return numbers
         }
 
+        var position: CommitPosition { CommitPosition(index: machine.appliedIndex, offset: 0) }
+
         func elect() throws { keeper = LeaseKeeper(epoch: try make([ClaimLeases().change])[0], now: now) }
 
-        func grant(_ count: Int = 1, ttl: UInt64 = 1000) throws -> [UInt64] {
-            try make(Array(repeating: GrantLease(account: "a", holder: "h", ttlMilliseconds: ttl).change, count: count))
+        func grant(_ count: Int = 1, ttl: UInt64 = 1000, user: String = "") throws -> [UInt64] {
+            let grant = GrantLease(account: "a", holder: "h", ttlMilliseconds: ttl, user: user)
+            return try make(Array(repeating: grant.change, count: count))
         }
 
         /// - Returns: what the keeper has written by the time it rests.
@@ -128,6 +131,27 @@ import Testing
         try leader.pass(50)
         #expect(leader.keeper.entryCount == 2)
         #expect(try leader.pass(60_050).map(\.expired) == [[ids[0]]])
+    }
+
+    @Test("The long leases of a deleted user end, and no others", arguments: [false, true])
+    func deletedUser(changesLeader: Bool) throws {
+        let long = LeaseLimits.orphanedMillisecondsMax + 1
+        func remaining() throws -> [UInt64] {
+            for _ in 0..<5 { try leader.pass(50) }
+            return try leader.leases
+        }
+        try leader.make([ChangeAccess(expected: nil, changes: ["u", "v"].map { AccessChange(key: $0, value: []) }).change])
+        let deletion = ChangeAccess(expected: leader.position, changes: [AccessChange(key: "u", value: nil)])
+        var kept = try leader.grant(ttl: long - 1, user: "u")
+        for user in ["v", "", LeaseRecord.guestsOfRoot] { kept += try leader.grant(ttl: long, user: user) }
+        let orphaned = try leader.grant(1100, ttl: long, user: "u")
+        #expect(try remaining() == kept + orphaned)
+        try leader.make([deletion.change])
+        if changesLeader { try leader.elect() }
+        #expect(try remaining() == kept)
+        // A grant that was on its way during the deletion.
+        _ = try leader.grant(ttl: long, user: "u")
+        #expect(try remaining() == kept)
     }
 
     @Test("A lease runs down over more epochs than the clock remembers")

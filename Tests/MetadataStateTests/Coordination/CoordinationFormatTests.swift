@@ -87,6 +87,15 @@ import Testing
         }
     }
 
+    @Test("A lease's user follows its other fields")
+    func leaseUser() {
+        var lease = LeaseRecord(account: "a", holder: "h", ttlMilliseconds: 5, confirmedAt: 6)
+        let expected: [UInt8] = lease.encode() + [1, 0, 0, 0, 0x75]
+        lease.user = "u"
+        #expect(lease.encode() == expected)
+        #expect(KeySchema.leaseCount(of: "a", user: "u") == Array("leases/a\0u".utf8))
+    }
+
     @Test("An attempt follows the actor")
     func cause() throws {
         var operation = MetadataOperation(opID: 1, timestamp: 2, change: ClaimLeases().change)

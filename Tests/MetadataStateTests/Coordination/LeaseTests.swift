@@ -73,6 +73,40 @@ import Testing
         try harness.make(Sample.grant.change)
     }
 
+    @Test("A user's sessions share one bound, which leaves leases for the account's other users")
+    func userLimit() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        func grant(_ holder: String, of user: String) -> GrantLease {
+            GrantLease(account: "a", holder: holder, ttlMilliseconds: 1_000, user: user)
+        }
+        #expect(MetadataOperation.Payload.change(grant("key", of: "u").change).neededVersion == .tenants)
+        let first = try harness.write(grant("key", of: "u"))
+        try harness.expectConsistent()
+        let transaction = harness.store.makeTransaction()
+        transaction.put(
+            LeaseLimits.countPerUserMax.encode(), for: KeySchema.leaseCount(of: "a", user: "u"), in: KeySchema.system)
+        try harness.store.commit(transaction, durability: .buffered)
+        #expect(try harness.refusal(grant("session", of: "u").change) == .quotaExceeded)
+        try harness.make(grant("session", of: "v").change)
+        try harness.make(RevokeLease(lease: LeaseReference(first, account: "", holder: "")).change)
+        try harness.make(grant("session", of: "u").change)
+    }
+
+    @Test(
+        "From cluster version 14 on, only its holder's rename takes a lease along",
+        arguments: [("h", true, true), ("other", true, false), ("other", false, true)])
+    func renaming(actor: String, isUpgraded: Bool, follows: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .enabled)
+        harness.keepsLastGoodCopy = isUpgraded
+        let lease = try harness.grant()
+        try harness.make(Sample.put("old", lease: lease))
+        harness.cause = ChangeCause(actor: actor, means: .copy)
+        try harness.make(Sample.rename("old", to: "new"))
+        try harness.expectConsistent()
+        try harness.make(RevokeLease(lease: lease).change)
+        #expect(try harness.keys() == (follows ? [] : ["new"]))
+    }
+
     @Test("A lease has at most 1,000 objects, and an expiry stops once it has deleted that many")
     func manyObjects() throws {
         var harness = try ApplyHarness(coordinating: .unversioned)
