@@ -87,7 +87,7 @@ package struct ExportedState: Sendable {
             try state.objects(needing: bodies)
         }
         try BackupError.records { () throws(MetadataStoreFailure) in
-            try StateAmendment.apply(lost.map { .giveUp($0) }, to: store)
+            try StateAmendment.apply(lost.map(StateAmendment.giveUp) + [.finishPartTasks], to: store)
         }
         try BackupError.store { () throws(KeyValueStoreError) in try store.flush() }
         return lost

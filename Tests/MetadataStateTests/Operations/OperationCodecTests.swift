@@ -110,6 +110,8 @@ import Testing
                 changes: [AccessChange(key: "user", value: nil), AccessChange(key: "ключ", value: [])])),
         .outside(.renew(OutsideFormatTests.copy)),
         .recoverBodies([BodyID(origin: 1, sequence: 2)]),
+        .tidyParts(.run([PartTask.ID(.releaseList, UploadID(position: CommitPosition(index: 3, offset: 4)))])),
+        .tidyParts(.link(bucket: "b", key: Sample.key("k"), position: CommitPosition(index: 3, offset: 4))),
         .abandonBodies([]),
         .abandonBodies([BodyID(origin: 1, sequence: 2), BodyID(origin: .max, sequence: 0)]),
     ]

@@ -150,7 +150,7 @@ struct MetadataModel: Equatable {
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
-            .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .recoverBodies:
+            .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
         }
     }
@@ -239,7 +239,7 @@ struct MetadataModel: Equatable {
                 return .success(.done)
             case .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle, .markTime, .rewrapKey, .readObject,
                 .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
-                .forgetRequests, .outside, .recoverBodies:
+                .forgetRequests, .outside, .tidyParts, .recoverBodies:
                 throw EngineError(.invalidArgument, "the model has no controls")
             case .abandonBodies(let ids):
                 let unneeded = ids.filter { !bodiesInUse.contains($0) }

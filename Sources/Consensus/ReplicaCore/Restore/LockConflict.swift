@@ -74,7 +74,7 @@ package struct LockConflict: Hashable, Sendable {
                 bucket: name, key: ObjectKey(validated: objectKey), kind: .version(version), size: record.size,
                 modifiedMilliseconds: record.modifiedMilliseconds)
             var bodies: [BodyID] = record.bodyID.map { [$0] } ?? []
-            for part in try live.record(key, in: KeySchema.manifests, ManifestRecord.decode)?.parts ?? [] {
+            for part in try live.manifest(at: key)?.parts ?? [] {
                 if case .stored(let body) = part.record.location { bodies.append(body) }
             }
             return LockConflict(
@@ -94,8 +94,8 @@ package struct LockConflict: Hashable, Sendable {
             copy.size == record.size, copy.etag == record.etag, copy.bodyHash == record.bodyHash, copy.bodyID == record.bodyID
         else { return nil }
         guard record.flags.contains(.hasManifest) else { return copy }
-        let parts = try live.record(key, in: KeySchema.manifests, ManifestRecord.decode)
-        let savedParts = try snapshot.record(key, in: KeySchema.manifests, ManifestRecord.decode)
+        let parts = try live.manifest(at: key)
+        let savedParts = try snapshot.manifest(at: key)
         return parts == savedParts ? copy : nil
     }
 

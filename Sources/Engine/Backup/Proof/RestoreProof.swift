@@ -142,13 +142,14 @@ package struct RestoreProof: Sendable {
             try await finder.stores.confirmMarkers()
             findings.unmarkedStores = await finder.stores.unmarked
         }
-        guard missing.isEmpty || finder.skipsLost else {
+        lost = try await objects(needing: Set(missing.map(\.id)))
+        // The state may still name bodies of deleted objects, which are no loss.
+        guard lost.isEmpty || finder.skipsLost else {
             throw .absent(
                 path: file.path, bodies: UInt64(missing.count), bytes: missing.reduce(0) { $0 &+ $1.length },
                 isCollected: await finder.stores.isLate)
         }
-        lost = try await objects(needing: Set(missing.map(\.id)))
-        try await amend(lost.map { .giveUp($0) })
+        if !missing.isEmpty { try await amend(lost.map(StateAmendment.giveUp) + [.finishPartTasks]) }
         lost += try await objects(needing: marked)
     }
 

@@ -1,7 +1,7 @@
 package import Logging
 package import MetadataState
 
-/// The background work for leases, external bodies, request ids and outside stores, and the reads that go with them. Every node
+/// The background work for leases, parts, external bodies, request ids and outside stores, and the reads that go with them. Every node
 /// runs one.
 package final class Coordinator: Sendable {
     package let engine: any CoordinatedEngine
@@ -48,8 +48,10 @@ package final class Coordinator: Sendable {
         async let collecting: Void = collector.run()
         async let scrubbing: Void = scrub.run()
         async let counting: Void = repeatedly(every: .seconds(1), countExternalBodies)
+        async let tidying: Void = repeatedly(every: .seconds(1), runPartTasks)
+        async let linking: Void = repeatedly(every: .seconds(10), linkManifests)
         await repeatedly(every: .milliseconds(RequestRecord.retentionMilliseconds / 2), forgetRequests)
-        _ = await (keeping, moving, collecting, scrubbing, counting)
+        _ = await (keeping, moving, collecting, scrubbing, tidying, linking, counting)
     }
 
     private var isActive: Bool { !Task.isCancelled && isInCharge() && engine.canStore(.coordination) }
@@ -80,6 +82,36 @@ package final class Coordinator: Sendable {
             try await engine.writeUntilCancelled(CountExternalBodies())
             try? await Task.sleep(for: min(start.duration(to: .now) * 2, .seconds(1)))
         }
+    }
+
+    private func runPartTasks() async throws(EngineError) {
+        var last: PartTask.ID?
+        while isActive, engine.canStore(.partLists) {
+            let start = ContinuousClock.now
+            let tasks = try await engine.scan(.eventual) { [last] reader throws(MetadataReadError) in
+                try reader.metadata.partTasks(after: last)
+            }
+            if tasks.isEmpty { return }
+            try await engine.writeUntilCancelled(TidyParts.run(tasks))
+            last = tasks.first
+            try? await Task.sleep(for: min(start.duration(to: .now), .milliseconds(50)))
+        }
+    }
+
+    /// Once a day, because a restore can bring back the manifests of an earlier release.
+    private func linkManifests() async throws(EngineError) {
+        var next: [UInt8]? = KeySchema.firstManifest
+        while let key = next {
+            guard isActive, engine.canStore(.partLists) else { return }
+            let start = ContinuousClock.now
+            let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                try reader.metadata.unlistedManifest(from: key)
+            }
+            if let request = found.request { try await engine.writeUntilCancelled(request) }
+            next = found.next
+            try? await Task.sleep(for: min(start.duration(to: .now) * 4, .seconds(1)))
+        }
+        try? await Task.sleep(for: .seconds(86_400))
     }
 
     private func forgetRequests() async throws(EngineError) {

@@ -51,6 +51,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case forgetRequests = 44
     case outside = 45
     case recoverBodies = 46
+    case tidyParts = 47
     case grantUserLease = 47
 }
 
@@ -94,6 +95,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case forgetRequests(ForgetRequests)
     case outside(OutsideChange)
     case recoverBodies([BodyID])
+    case tidyParts(TidyParts)
 }
 
 extension MetadataChange {
@@ -138,6 +140,7 @@ extension MetadataChange {
         case .forgetRequests(let request): visitor.visit(request)
         case .outside(let request): visitor.visit(request)
         case .recoverBodies(let ids): visitor.visit(RecoverBodies(ids: ids))
+        case .tidyParts(let request): visitor.visit(request)
         }
     }
 
@@ -182,6 +185,7 @@ extension MetadataChange {
         case .forgetRequests: try ForgetRequests(from: &decoder).change
         case .outside: try OutsideChange(from: &decoder).change
         case .recoverBodies: try RecoverBodies(from: &decoder).change
+        case .tidyParts: try TidyParts(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

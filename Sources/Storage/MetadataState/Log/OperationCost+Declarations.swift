@@ -9,7 +9,8 @@ extension OperationCost {
     private static let partCount = Int(MetadataStateMachine.partCountMax)
 
     /// What the changes of an entry share: the parts that it handles at once, and the record of its request id.
-    package static let entry: Self = part * 64 + Self(reads: 8, writes: 4, bytes: 3 * ReadResult.byteCountMax)
+    package static let entry: Self =
+        part * PartLimits.entryCountMax + Self(reads: 8, writes: 4, bytes: 3 * ReadResult.byteCountMax)
 
     /// Reads a record without a user's data, and writes it.
     fileprivate static let update = Self(reads: 1, writes: 1, bytes: 4096)
@@ -75,6 +76,13 @@ extension CompleteMultipartUpload {
 }
 
 extension AbortMultipartUpload { var cost: OperationCost { .rewrite + .partScan } }
+
+extension TidyParts {
+    var cost: OperationCost {
+        let tasks: OperationCost = .update * (6 * Self.taskCountMax)
+        return tasks + .part * (PartLimits.stepCountMax + 1) + .partList * 3
+    }
+}
 
 // MARK: Buckets
 

@@ -51,6 +51,8 @@ package struct MoveJob: FieldRecord {
     var hasPassedUploads = false
     /// The next key in `uploads` or `objects`. Empty: the bucket's first.
     var cursor: [UInt8] = []
+    /// The next part at the cursor. It is stored only if it is not 0, so a job must be the last field of a record.
+    var partNumber: UInt16 = 0
 
     package init(target: BodyPlace, source: BodyPlace?) { (self.target, self.source) = (target, source) }
 
@@ -60,6 +62,7 @@ package struct MoveJob: FieldRecord {
         queued.append(to: &bytes)
         bytes.appendField(hasPassedUploads)
         bytes.appendField(cursor)
+        if partNumber != 0 { bytes.appendLittleEndian(partNumber) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -68,6 +71,9 @@ package struct MoveJob: FieldRecord {
         queued = try BodyCount(&reader, bytes)
         hasPassedUploads = try reader.readFlag(bytes)
         cursor = try reader.readField(bytes)
+        guard reader.offset < bytes.byteCount else { return }
+        partNumber = try reader.readUInt16(bytes)
+        guard partNumber != 0 else { throw RecordDamage("MoveJob", "its part number is 0") }
     }
 }
 

@@ -35,6 +35,8 @@ extension MetadataReader {
                 partKeys[upload, default: []].append(number)
             }
         }
+        // The reference of a body in a part list may name a key that has another object by now.
+        if !bodies.isEmpty, try hasPartLists() { isShared = true }
         if isShared { versionKeys = try versions(needing: bodies) }
 
         let names = try bucketNames()
@@ -74,8 +76,8 @@ extension MetadataReader {
         while all.isValid {
             let version = try all.decodeValue(VersionRecord.decode)
             var needed: [BodyID] = version.bodyID.map { [$0] } ?? []
-            if version.flags.contains(.hasManifest) {
-                let manifest = try record(all.copiedKey, in: KeySchema.manifests, ManifestRecord.decode)
+            if version.flags.hasStoredParts {
+                let manifest = try self.manifest(at: all.copiedKey)
                 needed = manifest?.parts.compactMap { $0.record.storedBodyID } ?? []
             }
             if !bodies.isDisjoint(with: needed) { keys.insert(all.copiedKey) }

@@ -117,7 +117,7 @@ extension MetadataReader {
     package func manifest(of version: FoundVersion) throws(MetadataReadError) -> ManifestRecord? {
         guard version.record.flags.contains(.hasManifest) else { return nil }
         if tier == .memory, version.record.etag.partCount > Self.manifestPartCountMaxInMemory { throw .needsDisk }
-        guard let manifest = try record(version.storeKey, in: KeySchema.manifests, ManifestRecord.decode) else {
+        guard let manifest = try self.manifest(at: version.storeKey) else {
             throw .failed(.corruption, "a multipart object has no manifest")
         }
         return manifest
@@ -160,7 +160,10 @@ extension MetadataReader {
                 unsafe bytes.withUnsafeBytes { unsafe ByteBuffer(bytes: $0) }
             }
         } catch { throw MetadataReadError(error) }
-        guard let bytes else { throw .failed(.corruption, "an object's inline data is missing") }
-        return bytes
+        if let bytes { return bytes }
+        guard let descriptions = try listedDescriptions(at: version.storeKey) else {
+            throw .failed(.corruption, "an object's inline data is missing")
+        }
+        return ByteBuffer(bytes: descriptions)
     }
 }

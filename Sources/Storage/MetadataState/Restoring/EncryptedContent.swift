@@ -47,7 +47,7 @@ extension MetadataReader {
         else { return nil }
         var body = version.bodyID
         if version.flags.contains(.hasManifest) {
-            body = try record(key, in: KeySchema.manifests, ManifestRecord.decode)?.parts.compactMap(\.record.storedBodyID)
+            body = try manifest(at: key)?.parts.compactMap(\.record.storedBodyID)
                 .first
         }
         let identity: EncryptedContent.Identity = body.map { .body($0) } ?? .inline(hash: version.bodyHash, version.etag)

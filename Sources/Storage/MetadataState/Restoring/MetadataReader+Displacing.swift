@@ -4,7 +4,8 @@ import KeyValueStore
 extension MetadataReader {
     /// Whether a saved body is the newest content of a key that has other content in this state.
     func hasOtherObject(than saved: BodyReference, of id: BodyID, in savedState: Self) throws(MetadataReadError) -> Bool {
-        switch saved.owner {
+        let savedOwner = try savedState.owner(of: id) ?? saved.owner
+        switch savedOwner {
         case .part: return false
         // The reference does not say which keys share the body.
         case .versions: return true
@@ -15,7 +16,7 @@ extension MetadataReader {
             guard try savedState.newestContent(of: name, in: bucket) == key,
                 let ours = try counterpart(of: bucket, in: savedState), let newest = try newestContent(of: name, in: ours)
             else { return false }
-            return try bodyReference(id)?.owner != saved.owner || newest != key
+            return try owner(of: id) != savedOwner || newest != key
         }
     }
 

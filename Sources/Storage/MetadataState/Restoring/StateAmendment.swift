@@ -6,7 +6,10 @@ package enum StateAmendment: Sendable {
     case useFiles(BodyID)
     case useCopy(OutsideCopy, storeID: OutsideID)
     case markLost(StoredBody)
+    /// Implies `finishPartTasks`.
     case giveUp(LostObject)
+    /// Afterwards the state names only the bodies that an object or an upload needs.
+    case finishPartTasks
     case rewrap(RewrapKey)
     case keep(AccessChange)
     /// Begins the new lineage, with ancestors only in these stores. A restore through the log needs `ClusterVersion.lastGoodCopy`.
@@ -24,16 +27,41 @@ package enum StateAmendment: Sendable {
     /// Nothing is synced. Blocks.
     package static func apply(_ amendments: [StateAmendment], to store: some KeyValueStore) throws(MetadataStoreFailure) {
         for start in stride(from: 0, to: amendments.count, by: batchCountMax) {
-            var machine = try MetadataStateMachine(loading: store.makeSnapshot())
-            let transaction = store.makeTransaction()
-            for amendment in amendments[start...].prefix(batchCountMax) { try machine.amend(amendment, in: transaction) }
-            machine.finishBatch(in: transaction)
-            do throws(KeyValueStoreError) { try store.commit(transaction, durability: .buffered) } catch { throw .store(error) }
+            try commit(amendments[start...].prefix(batchCountMax), to: store)
+        }
+        guard amendments.contains(where: \.finishesPartTasks) else { return }
+        while try !partTasks(in: store.makeSnapshot()).isEmpty { try commit([.finishPartTasks], to: store) }
+    }
+
+    private static func commit(_ batch: ArraySlice<StateAmendment>, to store: some KeyValueStore) throws(MetadataStoreFailure) {
+        var machine = try MetadataStateMachine(loading: store.makeSnapshot())
+        let transaction = store.makeTransaction()
+        for amendment in batch { try machine.amend(amendment, in: transaction) }
+        machine.finishBatch(in: transaction)
+        do throws(KeyValueStoreError) { try store.commit(transaction, durability: .buffered) } catch { throw .store(error) }
+    }
+
+    private var finishesPartTasks: Bool {
+        switch self {
+        case .giveUp, .finishPartTasks: true
+        default: false
+        }
+    }
+
+    fileprivate static func partTasks(in reader: some KeyValueReader) throws(MetadataStoreFailure) -> [PartTask.ID] {
+        do throws(MetadataReadError) { return try MetadataReader(reader, tier: .all).partTasks() } catch {
+            throw .damaged(RecordDamage("PartTask", "\(error)"))
         }
     }
 }
 
 extension MetadataStateMachine {
+    /// Revisions follow the clock, so this dates an amendment no earlier than the state's last change.
+    var amendmentContext: ChangeContext {
+        let milliseconds = (coordination?.lastRevision ?? 0) / 1000
+        return ChangeContext(MetadataOperation(opID: 0, timestamp: milliseconds, payload: .batchOps([])), appliedIndex, 0)
+    }
+
     fileprivate mutating func amend(_ amendment: StateAmendment, in transaction: some KeyValueTransaction)
         throws(MetadataStoreFailure)
     {
@@ -41,6 +69,8 @@ extension MetadataStateMachine {
         if case .giveUp(let object) = amendment { return try giveUp(object, in: transaction, effects: &effects) }
         var writer = DigestingTransaction(transaction, digest: digest)
         let index = appliedIndex
+        var tasks: [PartTask.ID] = []
+        if case .finishPartTasks = amendment { tasks = try StateAmendment.partTasks(in: transaction) }
         do throws(ApplyStop) {
             switch amendment {
             case .useFiles(let id): try relocate(id, to: nil, &writer)
@@ -56,6 +86,7 @@ extension MetadataStateMachine {
                 let operation = MetadataOperation(opID: 0, timestamp: 0, change: request.change)
                 _ = try changeAccess(request, ChangeContext(operation, index, 0), &writer, &effects)
             case .fork(let lineage, let claimed): outside?.lineages.fork(to: lineage, at: index, stores: Array(claimed))
+            case .finishPartTasks: _ = try tidyParts(.run(tasks), amendmentContext, &writer, &effects)
             case .giveUp: break
             }
         } catch { throw Self.failure(error) }

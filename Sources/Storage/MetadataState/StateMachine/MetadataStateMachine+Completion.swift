@@ -42,14 +42,19 @@ extension MetadataStateMachine {
         if let reference = request.conditions.lease { lease = try attachable(reference, state, writer) }
 
         // The bodies change hands: as parts they are forgotten, not released.
-        let chosenNumbers = Set(chosen.map(\.number))
-        let unnamed = parts.filter { !chosenNumbers.contains($0.number) }
-        for part in chosen { forget(part, of: uploadID, &writer) }
         // Quotas have counted the upload and its parts, so a completion never needs more room.
-        try charge(bucket, bytes: 0 &- size, objects: 0, &writer)
+        var kept = PartNumbers()
+        for part in chosen { kept.insert(part.number) }
+        let isListed = defersParts && chosen.count > PartLimits.unlistedCountMax
+        var rest = parts
+        if !isListed {
+            rest.removeAll { kept.contains($0.number) }
+            for part in chosen { forget(part, of: uploadID, &writer) }
+            try charge(bucket, bytes: 0 &- size, objects: 0, &writer)
+        }
         try remove(
-            LoadedUpload(key: uploadKey, id: uploadID, contribution: upload.contribution, parts: unnamed), from: bucket,
-            context, &writer, &effects)
+            LoadedUpload(key: uploadKey, id: uploadID, contribution: upload.contribution, parts: rest),
+            keeping: isListed ? kept : PartNumbers(), from: bucket, context, &writer, &effects)
 
         var record = VersionRecord(
             flags: .hasManifest, modifiedMilliseconds: context.timestamp, size: size, etag: Self.etag(of: chosen),
@@ -65,9 +70,10 @@ extension MetadataStateMachine {
             record.bodyHash = unsafe inlineBytes.withUnsafeReadableBytes { unsafe BodyHash.hash($0) }
         }
         content.inlineBytes = .inline(inlineBytes)
+        if isListed { moveToList(&content, descriptions: isExternal ? inlineBytes : nil, in: bucket, &writer) }
         let versionID = try place(&record, content, over: state, context, &writer, &effects)
         // The object refers to these descriptions by now.
-        for part in chosen where isExternal {
+        for part in chosen where isExternal && !isListed {
             try releaseContent(of: part, uploadID, uploadKey, in: bucket, context, &writer, &effects)
         }
         return .put(Self.result(record, versionID, bucket))
@@ -172,10 +178,9 @@ extension MetadataStateMachine {
         guard versionKey.starts(with: KeySchema.allOf(bucket.id, request.upload.key.bytes)),
             let position = unsafe KeySchema.versionPosition(in: versionKey.span.bytes)
         else { throw .refused(.noSuchUpload) }
-        guard let version = try writer.read(versionKey, in: KeySchema.objects, VersionRecord.decode),
-            let manifest = try writer.read(versionKey, in: KeySchema.manifests, ManifestRecord.decode)
+        guard let version = try writer.read(versionKey, in: KeySchema.objects, VersionRecord.decode)
         else { throw .damaged("CompletedRecord", "it names a version that is not there") }
-        let parts = manifest.record.parts
+        let parts = try loadManifest(at: versionKey, writer).parts
         let isSame =
             parts.count == request.parts.count
             && zip(parts, request.parts).allSatisfy { $0.number == $1.number && $1.matches($0.record) }

@@ -6,11 +6,14 @@ extension MetadataStateMachine {
     /// One step of the census takes a few milliseconds.
     private static let censusStep = (versionCount: 1000, byteCount: 1 << 20)
 
-    /// The descriptions of an external version, with the sizes of the bodies.
+    /// The descriptions of an external version, with the sizes of the bodies. None if a list has the references instead.
     private func bodies(
         of key: [UInt8], _ flags: VersionFlags, size: UInt64, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> [(description: [UInt8], size: UInt64)] {
-        guard let bytes = try writer.readInline(key) else { throw .damaged("VersionRecord", "its bytes are missing") }
+        guard let bytes = try writer.readInline(key) else {
+            if flags.contains(.hasManifest), try storedManifest(at: key, writer).record.list != nil { return [] }
+            throw .damaged("VersionRecord", "its bytes are missing")
+        }
         guard flags.contains(.hasManifest) else { return [(bytes, size)] }
         guard let parts = try writer.read(key, in: KeySchema.manifests, ManifestRecord.decode)?.record.parts,
             let descriptions = try? unsafe ExternalParts.descriptions(in: bytes.span.bytes), descriptions.count == parts.count

@@ -37,8 +37,9 @@ extension MetadataStateMachine {
         var context = context
         context.cause = ChangeCause(actor: ChangeCause.lifecycleActor, means: .lifecycle)
         let bytesBefore = bucketCache[bucket.name]?.counters.bytes ?? 0
+        var partCount = 0
         for item in request.items {
-            try expire(item, in: bucket, passed: request.passedMilliseconds, &totals, context, &writer, &effects)
+            try expire(item, in: bucket, passed: request.passedMilliseconds, &totals, &partCount, context, &writer, &effects)
             context = context.next
         }
         totals.byteCount &+= bytesBefore &- (bucketCache[bucket.name]?.counters.bytes ?? 0)
@@ -54,6 +55,7 @@ extension MetadataStateMachine {
 
     private mutating func expire(
         _ item: ExpireObjects.Item, in bucket: BucketView, passed: UInt64, _ totals: inout LifecycleTotals,
+        _ partCount: inout Int,
         _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         switch item.kind {
@@ -87,20 +89,24 @@ extension MetadataStateMachine {
             try remove(marker, from: state, context, &writer, &effects)
             totals.markerCount += 1
         case .upload:
+            // A scan stops long before this, unless the uploads have grown since. The next pass finds the rest.
+            guard !defersParts || partCount < Int(Self.partCountMax) else { return }
             let id = UploadID(position: item.position)
             let key = KeySchema.upload(bucket.id, item.key.bytes, id)
             guard try writer.read(key, in: KeySchema.uploads, { _ in })?.contribution == item.record else { return }
             let upload = LoadedUpload(key: key, id: id, contribution: item.record, parts: try loadParts(of: id, writer))
             try remove(upload, from: bucket, context, &writer, &effects)
             totals.uploadCount += 1
+            partCount += upload.parts.count
             totals.byteCount &+= upload.parts.byteCount
-        case .transition: try transition(item, in: bucket, &writer, &effects)
+        case .transition: try transition(item, in: bucket, context, &writer, &effects)
         }
     }
 
     /// The version keeps its revision, so that no client's conditional write fails because of a transition.
     private mutating func transition(
-        _ item: ExpireObjects.Item, in bucket: BucketView, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ item: ExpireObjects.Item, in bucket: BucketView, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         guard outside?[store: item.store] != nil, let version = try version(bucket, item.key.bytes, at: item.position, writer),
@@ -118,7 +124,8 @@ extension MetadataStateMachine {
         // The record's hash changes, and a revision that comes from it must not.
         if coordination != nil { record.revision = version.revision }
         guard RecordLimits.violation(record.attributes) == nil else { return }
-        try enqueueBodies(of: version, to: .store(item.store), &writer, &effects)
+        let move = MoveJob(target: .store(item.store), source: nil)
+        try enqueueBodies(of: version, in: bucket, for: move, as: .transition, context, &writer, &effects)
         writer.put(record.encode(), for: version.key, in: KeySchema.objects, replacing: version.contribution)
     }
 

@@ -50,7 +50,11 @@ extension MetadataStateMachine {
         guard let version = try version(id, state, writer),
             let record = try writer.read(version.key, in: KeySchema.objects, VersionRecord.decode)?.record
         else { throw .damaged("VersionRecord", "it cannot be read again") }
-        try releaseContent(of: version, keepsInline: false, &writer, &effects)
+        if record.flags.contains(.hasManifest), case .link(let link) = try storedManifest(at: version.key, writer).record {
+            try unlink(version, link, in: bucket, amendmentContext, &writer, &effects)
+        } else {
+            try releaseContent(of: version, keepsInline: false, &writer, &effects)
+        }
         var change = CounterChange()
         change.removeVersion(size: record.size)
         if version.position == state.newest?.position {

@@ -4,24 +4,19 @@ import KeyValueStore
 /// The move queue, and the steps that change a body's place. A step gives up the old place only when the new one is certain.
 extension MetadataStateMachine {
     mutating func enqueueBodies(
-        of version: StoredVersion, to target: BodyPlace, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
-        _ effects: inout ApplyEffects
+        of version: StoredVersion, in bucket: BucketView, for move: MoveJob, as kind: PartTask.Kind, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        for id in try storedBodies(ofVersion: version.key, version.head.flags, version.bodyID, writer) {
-            _ = try enqueue(id, to: target, &writer, &effects)
+        if let id = version.bodyID { _ = try enqueue(id, for: move, &writer, &effects) }
+        guard version.head.flags.hasStoredParts else { return }
+        if let link = try linkIfCostly(version, in: bucket, &writer) {
+            var task = PartTask(PartTask.ID(kind, link.list), key: version.key, in: bucket)
+            task.move = MoveJob(target: move.target, source: move.source)
+            return try start(task, partCount: Int(version.head.etag.partCount), context, &writer, &effects)
         }
-    }
-
-    func storedBodies(
-        ofVersion key: [UInt8], _ flags: VersionFlags, _ single: BodyID?,
-        _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> [BodyID] {
-        if let single { return [single] }
-        guard flags.contains(.hasManifest) else { return [] }
-        guard let manifest = try writer.read(key, in: KeySchema.manifests, ManifestRecord.decode) else {
-            throw .damaged("ManifestRecord", "a multipart object has none")
+        for part in try loadManifest(at: version.key, writer).parts {
+            if let id = part.record.storedBodyID { _ = try enqueue(id, for: move, &writer, &effects) }
         }
-        return manifest.record.parts.compactMap { $0.record.storedBodyID }
     }
 
     /// Replaces any earlier target. - Returns: the body's length, or nil if it is there already.
@@ -118,6 +113,10 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> BodyMove? {
         try setCounted(move, for: KeySchema.move(of: id), &writer)
     }
+}
+
+extension VersionFlags {
+    var hasStoredParts: Bool { contains(.hasManifest) && !contains(.isExternal) }
 }
 
 extension PartRecord {

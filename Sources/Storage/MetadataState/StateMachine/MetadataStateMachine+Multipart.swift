@@ -33,20 +33,21 @@ extension MetadataStateMachine {
         return (key, stored)
     }
 
-    /// All parts of an upload, by number. At most `partCountMax`.
+    /// The parts of an upload, by number. At most `partCountMax`.
     func loadParts(
-        of upload: UploadID, _ writer: DigestingTransaction<some KeyValueTransaction>
+        of upload: UploadID, from first: UInt16 = 0, countMax: Int = .max,
+        _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> [LoadedPart] {
         var parts: [LoadedPart] = []
         try writer.scan(
-            KeySchema.parts, from: KeySchema.part(upload, 0), to: KeySchema.part(upload, .max), PartRecord.decode
+            KeySchema.parts, from: KeySchema.part(upload, first), to: KeySchema.part(upload, .max), PartRecord.decode
         ) { (key, stored) throws(ApplyStop) in
             guard let number = unsafe KeySchema.part(in: key.span.bytes)?.number else {
                 throw .damaged("PartRecord", "its key is malformed")
             }
             parts.append(
                 LoadedPart(key: key, number: number, record: stored.record, contribution: stored.contribution))
-            return true
+            return parts.count < countMax
         }
         return parts
     }
@@ -157,15 +158,22 @@ extension MetadataStateMachine {
 
     // MARK: Removing
 
+    /// - Parameter kept: the parts whose content has passed to a list.
     mutating func remove(
-        _ upload: LoadedUpload, from bucket: BucketView, _ context: ChangeContext,
+        _ upload: LoadedUpload, keeping kept: PartNumbers = PartNumbers(), from bucket: BucketView, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         try charge(bucket, bytes: 0 &- upload.parts.byteCount, objects: -1, &writer)
-        for part in upload.parts {
-            try releaseContent(of: part, upload.id, upload.key, in: bucket, context, &writer, &effects)
-            writer.delete(part.key, in: KeySchema.parts, removing: part.contribution)
+        if kept.bits.isEmpty, takeParts(upload.parts.count) {
+            for part in upload.parts {
+                try releaseContent(of: part, upload.id, upload.key, in: bucket, context, &writer, &effects)
+                writer.delete(part.key, in: KeySchema.parts, removing: part.contribution)
+            }
+        } else {
+            var task = PartTask(PartTask.ID(.clearUpload, upload.id), key: upload.key, in: bucket)
+            task.kept = kept
+            try start(task, partCount: upload.parts.count, context, &writer, &effects)
         }
         writer.delete(upload.key, in: KeySchema.uploads, removing: upload.contribution)
     }

@@ -32,12 +32,12 @@ extension MetadataStateMachine {
         guard let bucket = try loadBucket(name, writer)?.record.id,
             var placement: BucketPlacement = try writer.record(KeySchema.placement(of: bucket)), var job = placement.job
         else { return false }
-        let (bodies, next) = try page(of: job, in: bucket, writer)
+        let (bodies, next, partNumber) = try page(of: job, in: bucket, writer)
         for id in bodies {
             if let length = try enqueue(id, for: job, &writer, &effects) { job.queued.add(length) }
         }
         let isFinished = next == nil && job.hasPassedUploads
-        job.cursor = next ?? []
+        (job.cursor, job.partNumber) = (next ?? [], partNumber)
         if next == nil { job.hasPassedUploads = true }
         placement.job = isFinished ? nil : job
         try setPlacement(placement, of: bucket, &writer)
@@ -46,18 +46,18 @@ extension MetadataStateMachine {
 
     /// A rename could carry a version from ahead of the job's cursor to behind it.
     mutating func includeInJob(
-        _ version: StoredVersion, of bucket: BucketID, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ version: StoredVersion, of bucket: BucketView, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        guard outside?.jobCount ?? 0 > 0, let placement: BucketPlacement = try writer.record(KeySchema.placement(of: bucket)),
+        guard outside?.jobCount ?? 0 > 0,
+            let placement: BucketPlacement = try writer.record(KeySchema.placement(of: bucket.id)),
             let job = placement.job
         else { return }
-        for id in try storedBodies(ofVersion: version.key, version.head.flags, version.bodyID, writer) {
-            _ = try enqueue(id, for: job, &writer, &effects)
-        }
+        try enqueueBodies(of: version, in: bucket, for: job, as: .joinJob, context, &writer, &effects)
     }
 
-    private mutating func enqueue(
+    mutating func enqueue(
         _ id: BodyID, for job: MoveJob, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> UInt64? {
@@ -71,7 +71,7 @@ extension MetadataStateMachine {
 
     private func page(
         of job: MoveJob, in bucket: BucketID, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> (bodies: [BodyID], next: [UInt8]?) {
+    ) throws(ApplyStop) -> (bodies: [BodyID], next: [UInt8]?, partNumber: UInt16) {
         let start = job.cursor.isEmpty ? KeySchema.lowerBound(bucket, prefix: []) : job.cursor
         let end = KeySchema.upperBound(bucket, prefix: [])
         var bodies: [BodyID] = []
@@ -82,11 +82,24 @@ extension MetadataStateMachine {
             recordCount += 1
             return next == nil
         }
+        var partNumber: UInt16 = 0
+        func add(_ parts: [ManifestRecord.Part], of key: [UInt8]) -> Bool {
+            let first = key == job.cursor ? job.partNumber : 0
+            for part in parts where part.number >= first {
+                if defersParts, bodies.count >= Self.jobPageCountMax {
+                    (next, partNumber) = (key, part.number)
+                    return false
+                }
+                if let id = part.record.storedBodyID { bodies.append(id) }
+            }
+            return true
+        }
         if job.hasPassedUploads {
             try writer.scan(KeySchema.objects, from: start, to: end, VersionRecord.decode) { (key, stored) throws(ApplyStop) in
                 guard hasRoom(for: key) else { return false }
-                bodies += try storedBodies(ofVersion: key, stored.record.flags, stored.record.bodyID, writer)
-                return true
+                if let id = stored.record.bodyID { bodies.append(id) }
+                guard stored.record.flags.hasStoredParts else { return true }
+                return add(try loadManifest(at: key, writer).parts, of: key)
             }
         } else {
             try writer.scan(KeySchema.uploads, from: start, to: end, UploadRecord.decode) { (key, _) throws(ApplyStop) in
@@ -96,10 +109,9 @@ extension MetadataStateMachine {
                 }
                 let parts = try loadParts(of: upload, writer)
                 recordCount += parts.count
-                bodies += parts.compactMap { $0.record.storedBodyID }
-                return true
+                return add(parts.map { ManifestRecord.Part(number: $0.number, record: $0.record) }, of: key)
             }
         }
-        return (bodies, next)
+        return (bodies, next, partNumber)
     }
 }

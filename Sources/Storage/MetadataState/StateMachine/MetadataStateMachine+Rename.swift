@@ -1,5 +1,4 @@
 import KeyValueStore
-import NIOCore
 
 /// RenameObject: the newest version of one key becomes that of another. Stored bodies stay where they are; what names them changes.
 extension MetadataStateMachine {
@@ -33,7 +32,7 @@ extension MetadataStateMachine {
         guard var record = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode)?.record else {
             throw .damaged("VersionRecord", "it cannot be read again")
         }
-        let content = try content(of: object, context, writer)
+        let content = try adopt(contentOf: object, in: bucket, context, &writer)
         record.flags.subtract([.isNull, .hasToken])
         if record.lease != 0, try !followsRename(lease: record.lease, context, writer) { record.lease = 0 }
         record.token = request.token
@@ -43,7 +42,7 @@ extension MetadataStateMachine {
             let wanted = ObjectProtection(encryption: record.protection?.encryption)
             try protect(&record, as: wanted, in: bucket, context, writer)
         }
-        try includeInJob(object, of: bucket.id, &writer, &effects)
+        try includeInJob(object, of: bucket, context, &writer, &effects)
         let versionID = try place(&record, content, over: destination, context, &writer, &effects)
         _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))
@@ -59,27 +58,6 @@ extension MetadataStateMachine {
         else { return nil }
         guard earlier.parameters == token.parameters else { throw .refused(.idempotencyMismatch) }
         return Self.result(record, record.flags.versionID(at: object.position), destination.bucket)
-    }
-
-    private func content(
-        of object: StoredVersion, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> NewContent {
-        var manifest: ManifestRecord?
-        if object.head.flags.contains(.hasManifest) {
-            guard let stored = try writer.read(object.key, in: KeySchema.manifests, ManifestRecord.decode) else {
-                throw .damaged("ManifestRecord", "a multipart object has none")
-            }
-            // The upload became the other version, which may stay.
-            manifest = ManifestRecord(upload: UploadID(position: context.position), parts: stored.record.parts)
-        }
-        var content = try adopt(object.bodyID, manifest, from: .version, writer)
-        if object.head.flags.contains(.hasInline) {
-            guard let bytes = try writer.readInline(object.key) else {
-                throw .damaged("VersionRecord", "its bytes are missing")
-            }
-            content.inlineBytes = .inline(ByteBuffer(bytes: bytes))
-        }
-        return content
     }
 
     /// Refuses if there is another object whose key begins so: it was put after the objects were counted.

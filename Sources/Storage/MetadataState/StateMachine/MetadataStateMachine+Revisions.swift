@@ -35,8 +35,15 @@ extension MetadataStateMachine {
         var result = ReadResult(versioning: bucket.versioning, versionKey: object.key, record: try bytes(in: KeySchema.objects))
         if request.withBody, flags.keepsBody(size: object.head.size) {
             result.hasBody = true
-            if flags.contains(.hasInline) { result.body = try bytes(in: KeySchema.inline) }
-            if flags.contains(.hasManifest) { result.manifest = try bytes(in: KeySchema.manifests) }
+            if flags.contains([.isExternal, .hasManifest]), let list = try storedManifest(at: object.key, writer).record.list {
+                guard let stored = try loadDescriptions(ofList: list, writer) else {
+                    throw .damaged("PartList", "its descriptions are missing")
+                }
+                result.body = stored.record
+            } else if flags.contains(.hasInline) {
+                result.body = try bytes(in: KeySchema.inline)
+            }
+            if flags.contains(.hasManifest) { result.manifest = try loadManifest(at: object.key, writer).encode() }
         }
         readByteCount += result.versionKey.count + result.record.count + result.manifest.count + result.body.count
         guard readByteCount <= ReadResult.byteCountMax else {

@@ -40,7 +40,7 @@ extension MetadataStateMachine {
 
     // MARK: Finding
 
-    func keyState(
+    mutating func keyState(
         _ bucket: BucketView, _ objectKey: ObjectKey, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> KeyState {
         let (objectKey, position) = (objectKey.bytes, Self.unversionedPosition)
@@ -49,14 +49,28 @@ extension MetadataStateMachine {
         return KeyState(bucket: bucket, objectKey: objectKey, unversionedKey: key, newest: newest)
     }
 
-    private func newest(
+    /// A search passes over the deleted versions that the store still has. An entry does that only once for each key.
+    private mutating func newest(
         _ bucket: BucketView, _ objectKey: [UInt8], _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> StoredVersion? {
+        let (all, end) = (KeySchema.allOf(bucket.id, objectKey), KeySchema.past(bucket.id, objectKey))
+        var start = all
+        if let known = versionStarts?[all] {
+            let earlier = KeySchema.version(bucket.id, objectKey, CommitPosition(index: entry.index - 1, offset: .max))
+            if let added = try firstVersion(from: all, to: earlier, writer) { return added }
+            if known == end { return nil }
+            start = known
+        }
+        let found = try firstVersion(from: start, to: end, writer)
+        versionStarts?[all] = found?.key ?? end
+        return found
+    }
+
+    private func firstVersion(
+        from start: [UInt8], to end: [UInt8], _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> StoredVersion? {
         var found: StoredVersion?
-        try writer.scan(
-            KeySchema.objects, from: KeySchema.allOf(bucket.id, objectKey), to: KeySchema.past(bucket.id, objectKey),
-            Self.decodeHead
-        ) { (key, stored) throws(ApplyStop) in
+        try writer.scan(KeySchema.objects, from: start, to: end, Self.decodeHead) { (key, stored) throws(ApplyStop) in
             guard let position = unsafe KeySchema.versionPosition(in: key.span.bytes) else {
                 throw .damaged("VersionRecord", "its key is malformed")
             }
@@ -159,9 +173,8 @@ extension MetadataStateMachine {
         let isSameKey = isUnversioned && replaced != nil
         if let replaced {
             change.removeVersion(size: replaced.head.size)
-            let keepsInline = isSameKey && record.flags.contains(.hasInline)
-            try releaseBodies(of: replaced, state, context, &writer)
-            try releaseContent(of: replaced, keepsInline: keepsInline, &writer, &effects)
+            let keepsInline = isSameKey && record.flags.contains(.hasInline) && content.link == nil
+            try dropContent(of: replaced, state, keepsInline: keepsInline, context, &writer, &effects)
             if !isSameKey { writer.delete(replaced.key, in: KeySchema.objects, removing: replaced.contribution) }
         }
         writer.put(
@@ -191,6 +204,13 @@ extension MetadataStateMachine {
                 try addReference(to: StoredBody(id: id, length: record.storedSize), from: .version(key: key), &writer, &effects)
             }
         }
+        if let link = content.link {
+            writer.put(link.encode(), for: key, in: KeySchema.manifests, replacing: nil)
+            writer.put(
+                CompletedRecord(versionKey: key).encode(), for: KeySchema.completed(link.upload), in: KeySchema.system,
+                replacing: nil)
+            return
+        }
         guard let manifest = content.manifest else { return }
         writer.put(manifest.encode(), for: key, in: KeySchema.manifests, replacing: nil)
         writer.put(
@@ -218,8 +238,7 @@ extension MetadataStateMachine {
         var change = CounterChange()
         change.removeVersion(size: version.head.size)
         writer.delete(version.key, in: KeySchema.objects, removing: version.contribution)
-        try releaseBodies(of: version, state, context, &writer)
-        try releaseContent(of: version, keepsInline: false, &writer, &effects)
+        try dropContent(of: version, state, keepsInline: false, context, &writer, &effects)
         if version.position == state.newest?.position {
             // In a bucket that was never versioned nothing can be below.
             let below = state.bucket.versioning == .unversioned ? nil : try newest(state.bucket, state.objectKey, writer)
@@ -238,7 +257,20 @@ extension MetadataStateMachine {
         return revision
     }
 
-    /// Gives up the bytes of a version whose record goes or is overwritten.
+    /// Gives up all content of a version whose record goes or is overwritten.
+    @inline(__always)
+    private mutating func dropContent(
+        of version: StoredVersion, _ state: KeyState, keepsInline: Bool, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(ApplyStop) {
+        if version.head.flags.contains(.hasManifest), let link = try linkIfCostly(version, in: state.bucket, &writer) {
+            return try unlink(version, link, in: state.bucket, context, &writer, &effects)
+        }
+        try releaseBodies(of: version, state, context, &writer)
+        try releaseContent(of: version, keepsInline: keepsInline, &writer, &effects)
+    }
+
+    /// Gives up the bytes that we keep for a version without a link.
     /// - Parameter keepsInline: the next version's inline bytes are about to be written over this one's.
     mutating func releaseContent(
         of version: StoredVersion, keepsInline: Bool,

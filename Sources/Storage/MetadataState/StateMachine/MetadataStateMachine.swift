@@ -39,6 +39,12 @@ package struct MetadataStateMachine {
     private(set) var entry: (index: UInt64, milliseconds: UInt64) = (0, 0)
     /// What the operation in progress has read (`ReadObject`).
     var readByteCount = 0
+    /// How many more parts the operation in progress may handle (`PartLimits`).
+    var partAllowance = 0
+    /// During an operation of several changes: where the versions that earlier entries gave a key begin, by `KeySchema.allOf`.
+    var versionStarts: [[UInt8]: [UInt8]]?
+    /// Lets a driver time each operation but a single put. It returns what to call at the end.
+    package var stopwatch: (@Sendable () -> () -> Void)?
     private var hasFormat: Bool
     private var hasFailed = false
 
@@ -88,6 +94,9 @@ package struct MetadataStateMachine {
     ) throws(MetadataStoreFailure) -> MetadataOutcome {
         precondition(!hasFailed, "a state machine that failed must be loaded anew")
         precondition(index > appliedIndex, "an operation is applied once, and in order")
+        var stop: (() -> Void)?
+        if case .change(.putObject) = operation.payload {} else { stop = stopwatch?() }
+        defer { stop?() }
         var writer = DigestingTransaction(transaction, digest: digest)
         entry = (index, operation.timestamp)
         let outcome: MetadataOutcome
@@ -101,8 +110,12 @@ package struct MetadataStateMachine {
                 let context = ChangeContext(operation, index, 0)
                 outcome = .change(try make(change, context, &writer, &effects))
             case .batchOps(let changes):
+                versionStarts = [:]
+                defer { versionStarts = nil }
                 outcome = .batch(try make(changes, of: operation, at: index, &writer, &effects))
             case .transaction(let changes):
+                versionStarts = [:]
+                defer { versionStarts = nil }
                 outcome = .batch(try makeAll(changes, of: operation, at: index, transaction, &writer, &effects))
             }
             if let attempt = operation.cause?.request {
@@ -122,7 +135,7 @@ package struct MetadataStateMachine {
     private mutating func begin(_ operation: MetadataOperation, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
         throws(MetadataStoreFailure) -> EngineError?
     {
-        readByteCount = 0
+        (readByteCount, partAllowance) = (0, PartLimits.entryCountMax)
         do throws(ApplyStop) {
             if coordinates, case nil = coordination {
                 coordination = CoordinationState()
@@ -302,6 +315,7 @@ package struct MetadataStateMachine {
         case .setCursor(let request): try setCursor(request, &writer)
         case .abandonBodies(let ids): try abandonBodies(ids, context, &writer, &effects)
         case .recoverBodies(let ids): try recoverBodies(ids, &writer, &effects)
+        case .tidyParts(let request): try tidyParts(request, context, &writer, &effects)
         case .setBucketLock(let request): try setBucketLock(request, context, &writer, &effects)
         case .setObjectLock(let request): try setObjectLock(request, context, &writer)
         case .setQuota(let request): try setQuota(request, &writer, &effects)

@@ -1,5 +1,6 @@
 import BodyIdentity
 import KeyValueStore
+import NIOCore
 
 /// The bytes of a version to be written, besides what its record says.
 ///
@@ -9,6 +10,8 @@ struct NewContent {
     /// Under the version's key in `inline`; `nil`: nothing there.
     var inlineBytes: VersionBody?
     fileprivate(set) var manifest: ManifestRecord?
+    /// Is stored instead of the manifest. Its list already counts the new version.
+    fileprivate(set) var link: ManifestLink?
     /// Another version needs its stored bodies, too, at least for now.
     fileprivate(set) var sharesBodies = false
 
@@ -25,7 +28,9 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> NewContent {
         if keepsLastGoodCopy || source == .upload {
             if try isLost(single, writer) { throw .refused(.lostBody) }
-            for part in manifest?.parts ?? [] where try isLost(part.record.storedBodyID, writer) {
+            var parts = manifest?.parts ?? []
+            if !parts.isEmpty, try !hasLostBodies(writer) { parts = [] }
+            for part in parts where try isLost(part.record.storedBodyID, writer) {
                 guard source == .upload else { throw .refused(.lostBody) }
                 throw .refused(.invalidPart, "part \(part.number) was lost in a promotion; upload it again")
             }
@@ -35,15 +40,68 @@ extension MetadataStateMachine {
         return content
     }
 
+    /// The content of a version, for another one. Nothing may be refused afterwards.
+    mutating func adopt(
+        contentOf version: StoredVersion, in bucket: BucketView, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> NewContent {
+        let flags = version.head.flags
+        var content = try adopt(version.bodyID, try manifestToCheck(of: version, writer), from: .version, writer)
+        // The upload became the other version, which may stay.
+        let upload = UploadID(position: context.position)
+        if let link = try linkIfCostly(version, in: bucket, &writer) {
+            try countVersions(1, ofList: link.list, &writer)
+            content.link = ManifestLink(upload: upload, list: link.list)
+            if flags.contains(.isExternal) { return content }
+        } else if flags.contains(.hasManifest) {
+            content.manifest = ManifestRecord(upload: upload, parts: try loadManifest(at: version.key, writer).parts)
+        }
+        if flags.contains(.hasInline) {
+            guard let bytes = try writer.readInline(version.key) else {
+                throw .damaged("VersionRecord", "its bytes are missing")
+            }
+            content.inlineBytes = .inline(ByteBuffer(bytes: bytes))
+        }
+        return content
+    }
+
+    /// Puts the parts of a completed upload into a new list.
+    func moveToList(
+        _ content: inout NewContent, descriptions: ByteBuffer?, in bucket: BucketView,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) {
+        guard let manifest = content.manifest else { preconditionFailure("a completed upload has a manifest") }
+        content.link = makeList(manifest, descriptions: descriptions.map { Array(buffer: $0) }, in: bucket, &writer)
+        if descriptions != nil { content.inlineBytes = nil }
+    }
+
     /// Whether older versions may be deleted because this one has replaced them.
     func canSupersede(
         _ version: StoredVersion, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> Bool {
         guard keepsLastGoodCopy else { return true }
         if version.head.isDeleteMarker { return version.head.etag != Self.tagOfLoss }
-        let bodies = try storedBodies(ofVersion: version.key, version.head.flags, version.bodyID, writer)
-        for id in bodies where try isLost(id, writer) { return false }
-        return true
+        let parts = try manifestToCheck(of: version, writer)?.parts ?? []
+        for part in parts where try isLost(part.record.storedBodyID, writer) { return false }
+        return try !isLost(version.bodyID, writer)
+    }
+
+    /// Nil if none of the version's parts can be lost.
+    private func manifestToCheck(
+        of version: StoredVersion, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> ManifestRecord? {
+        guard version.head.flags.hasStoredParts, try hasLostBodies(writer) else { return nil }
+        return try loadManifest(at: version.key, writer)
+    }
+
+    private func hasLostBodies(_ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> Bool {
+        var isFound = false
+        try writer.scan(KeySchema.system, from: KeySchema.lostPrefix, to: KeySchema.past(KeySchema.lostPrefix), { _ in }) {
+            (_, _) throws(ApplyStop) in
+            isFound = true
+            return false
+        }
+        return isFound
     }
 
     private func isLost(_ id: BodyID?, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> Bool {

@@ -11,6 +11,7 @@ struct CountLedger {
         case nullVersions = "the null index does not match the versions"
         case liveCopies = "the live copies do not match the references to them"
         case copyQueues = "the queues of reserved and released copies do not match the copies"
+        case partLists = "the counts of part lists do not match the versions that link to them"
         case returns = "the move queue does not match the bodies that are halfway back"
     }
 
@@ -85,8 +86,8 @@ extension StateChecker {
         for description in descriptions { ledger.found(.references, KeySchema.external(description, of: bucket.owner)) }
     }
 
-    mutating func countExternalPart(_ inlineKey: [UInt8], in bucket: BucketID?) throws(MetadataStoreFailure) {
-        guard let bucket, let owner = buckets[bucket]?.owner,
+    mutating func countExternalPart(_ inlineKey: [UInt8], of owner: String?) throws(MetadataStoreFailure) {
+        guard let owner,
             let description = try read(inlineKey, in: KeySchema.inline, { $0.copy(0..<$0.byteCount) })
         else { return }
         ledger.found(.references, KeySchema.external(description, of: owner))

@@ -113,12 +113,25 @@ extension StateChecker {
         let hasContent = !flags.isDisjoint(with: [.hasInline, .hasSingleBody, .hasManifest])
         if !hasContent, record.size != 0 { problem("its content is missing") }
 
+        var (inline, manifest) = (inline, ManifestRecord?.none)
+        let stored = flags.contains(.hasManifest) ? try read(key, in: KeySchema.manifests, StoredManifest.decode) : nil
+        if case .whole(let whole)? = stored { manifest = whole }
+        if case .link(let link)? = stored {
+            ledger.found(.partLists, KeySchema.partList(link.list))
+            manifest = try read(KeySchema.manifest(ofList: link.list), in: KeySchema.manifests, ManifestRecord.decode)
+            manifest?.upload = link.upload
+            if flags.contains(.isExternal) {
+                if inline != nil { problem("it has content twice") }
+                inline = try read(KeySchema.descriptions(ofList: link.list), in: KeySchema.manifests) { bytes in
+                    unsafe bytes.withUnsafeBytes { unsafe (byteCount: $0.count, hash: BodyHash.hash($0)) }
+                }
+            }
+        }
         if (inline != nil) != flags.contains(.hasInline) { problem("inline bytes and its flag disagree") }
         if (inline?.hash ?? 0) != record.bodyHash { problem("its inline bytes do not match its hash") }
-        let manifest = flags.contains(.hasManifest) ? try read(key, in: KeySchema.manifests, ManifestRecord.decode) : nil
         if (manifest != nil) != flags.contains(.hasManifest) { problem("manifest and its flag disagree") }
         if let manifest {
-            try checkManifest(manifest, key, record, inlineByteCount: inline?.byteCount ?? 0)
+            try checkManifest(manifest, key, record, inlineByteCount: inline?.byteCount ?? 0, isListed: stored?.list != nil)
         } else if flags.contains(.hasInline), !flags.contains(.isExternal), UInt64(inline?.byteCount ?? 0) != record.storedSize
         {
             problem("its size does not match its inline bytes")
@@ -129,7 +142,7 @@ extension StateChecker {
     }
 
     private mutating func checkManifest(
-        _ manifest: ManifestRecord, _ key: [UInt8], _ record: VersionRecord, inlineByteCount: Int
+        _ manifest: ManifestRecord, _ key: [UInt8], _ record: VersionRecord, inlineByteCount: Int, isListed: Bool
     ) throws(MetadataStoreFailure) {
         var size: UInt64 = 0
         var inlineSize: UInt64 = 0
@@ -142,6 +155,7 @@ extension StateChecker {
             case .empty: break
             case .external: inlineSize = UInt64(inlineByteCount)
             case .inline: inlineSize &+= part.record.storedSize
+            case .stored where isListed: break
             case .stored(let id): try expectReference(id, BodyReference(.version(key: key), length: part.record.storedSize))
             }
         }
@@ -166,7 +180,8 @@ extension StateChecker {
 
     /// Every manifest belongs to a version (that version's check compares the two).
     mutating func checkManifests() throws(MetadataStoreFailure) {
-        try forEach(in: KeySchema.manifests, to: KeySchema.firstChange, ManifestRecord.decode) {
+        try checkListContent()
+        try forEach(in: KeySchema.manifests, from: KeySchema.firstManifest, to: KeySchema.firstChange, StoredManifest.decode) {
             (checker, key, _) throws(MetadataStoreFailure) in
             if try checker.read(key, in: KeySchema.objects, VersionRecord.decode)?.flags.contains(.hasManifest) != true {
                 checker.report.add("manifests \(Self.hex(key)): it belongs to no version")

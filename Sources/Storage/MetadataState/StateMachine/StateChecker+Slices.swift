@@ -11,7 +11,7 @@ extension StateChecker where Reader: Sendable {
         var checker = StateChecker(reader: reader, pause: { true })
         try checker.checkSystem()
         try checker.checkBuckets()
-        let slices = Mutex(Slices(report: checker.report, ledger: checker.ledger))
+        let slices = Mutex(Slices(report: checker.report, ledger: checker.ledger, neededBodyCount: checker.neededBodyCount))
         run { [coordination = checker.coordination, buckets = checker.buckets] in
             do throws(MetadataStoreFailure) {
                 while true {

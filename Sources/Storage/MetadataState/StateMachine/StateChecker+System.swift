@@ -41,7 +41,7 @@ extension StateChecker {
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
                 !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key),
-                try !checker.checkOutside(key)
+                try !checker.checkOutside(key), try !checker.checkPartRecord(key)
             {
                 checker.report.add("system \(Self.hex(key)): its kind is unknown")
             }
@@ -72,7 +72,7 @@ extension StateChecker {
 
     private mutating func checkCompleted(_ key: [UInt8]) throws(MetadataStoreFailure) {
         guard let entry = try read(key, in: KeySchema.system, CompletedRecord.decode) else { return }
-        let manifest = try read(entry.versionKey, in: KeySchema.manifests, ManifestRecord.decode)
+        let manifest = try read(entry.versionKey, in: KeySchema.manifests, StoredManifest.decode)
         guard let manifest, KeySchema.completed(manifest.upload) == key else {
             return report.add("system \(Self.hex(key)): it names no version of its upload")
         }
@@ -181,8 +181,13 @@ extension StateChecker {
             guard let (upload, number) = unsafe KeySchema.part(in: key.span.bytes) else {
                 return problem("its key is malformed")
             }
+            var account: String?
             if let bucket = uploads[upload] {
                 checker.unfinished[bucket]?.bytes &+= record.size
+                account = checker.buckets[bucket]?.owner
+            } else if let task = try checker.partTask(.clearUpload, upload), number >= task.nextNumber {
+                if task.kept.contains(number) { return }
+                account = task.account
             } else {
                 problem("its upload is gone")
             }
@@ -192,7 +197,7 @@ extension StateChecker {
             switch record.location {
             case .external(let hash):
                 if inline?.hash != hash { problem("its description does not match its hash") }
-                try checker.countExternalPart(KeySchema.inlinePart(upload, number), in: uploads[upload])
+                try checker.countExternalPart(KeySchema.inlinePart(upload, number), of: account)
             case .empty:
                 if record.size != 0 || inline != nil { problem("an empty part has bytes") }
             case .inline(let hash):
@@ -216,6 +221,8 @@ extension StateChecker {
         }
         guard bodyCount != neededBodyCount else { return }
         report.add("bodies: \(bodyCount) are recorded, but \(neededBodyCount) are in use")
+        // The references of bodies in part lists do not point to what uses them.
+        guard (try? MetadataReader(reader, tier: .all).hasPartLists()) == false else { return }
         var suspects: [BodyID] = []
         try scanKeys(KeySchema.bodies, from: [], to: [UInt8](repeating: 0xFF, count: 17)) { key in
             if let id = unsafe KeySchema.bodyID(in: key.span.bytes), suspects.count < StateCheckLimits.problemCountMax {
