@@ -91,6 +91,40 @@ def test_an_account_quota_covers_its_old_and_new_buckets_and_no_others(node):
     alice.put_object(Bucket="new", Key="b", Body=b"x" * 200)
 
 
+def test_an_allowance_bounds_metadata_and_request_records(node):
+    s3, store = make_client(node), Store(node.grpc_address)
+    s3.create_bucket(Bucket="heavy")
+    s3.put_bucket_versioning(Bucket="heavy", VersioningConfiguration={"Status": "Enabled"})
+    s3.put_object(Bucket="heavy", Key="read", Body=b"x" * 100_000)
+    owner = s3.list_buckets()["Owner"]["ID"]
+
+    def shown():
+        return ask(node, "GET", "/buckets/heavy/info")[1]["account_quota"]
+
+    def commit(request_id):
+        operations = [{"get": {"bucket": "heavy", "key": "read"}}] * 8 + [{"delete": {"bucket": "heavy", "key": "absent"}}]
+        store.Commit(operations=operations, headers=[("x-rustfs-request-id", request_id)])
+
+    quota(node, "set", "--account", owner, "--bytes", "1MiB")
+    wait_until(lambda: not shown()["counting"], 20, shown)
+    used = shown()["used_metadata_bytes"]
+    assert used > 0 and shown()["allowance_bytes"] == (10 << 20) + 2 * used
+    quota(node, "set", "--account", owner, "--metadata", used + 3000)
+    empty = {"Bucket": "heavy", "Key": "k", "Metadata": {"a": "x" * 2000}}
+    versions = [s3.put_object(**empty)["VersionId"] for _ in range(2)]
+    assert is_refused(s3.put_object, **empty)
+    assert s3.delete_object(Bucket="heavy", Key="k")["DeleteMarker"]
+    assert "DeleteMarker" not in s3.delete_object(Bucket="heavy", Key="k")
+    s3.delete_object(Bucket="heavy", Key="k", VersionId=versions[0])
+    s3.put_object(**empty)
+    commit("first")
+    assert failure(lambda: commit("second"))[:2] == ("RESOURCE_EXHAUSTED", "QuotaExceeded")
+    commit("first")
+    assert f'quota_used_request_bytes{{name="{shown()["name"]}",scope="account"}} {shown()["used_request_bytes"]}' in node.admin("/metrics")[1]
+    assert "allowance_bytes" not in quota(node, "clear", "--account", owner)
+    commit("second")
+
+
 def test_one_limit_changes_without_the_other_and_is_audited(node):
     make_client(node).create_bucket(Bucket="limits")
     for option, text, expected in (

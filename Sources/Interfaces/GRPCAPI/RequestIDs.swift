@@ -33,7 +33,7 @@ extension MetadataService {
         var replies: [MetadataReply]?
         do throws(S3Error) {
             caller = try await newestCaller(context)
-            let attempt = try id.attempt(at: message, by: caller)
+            let attempt = try id.attempt(at: message, by: caller, isCharged: engine.canStore(.allowances))
             caller.attempt = attempt
             do throws(EngineError) { try await coordinator.engine.requireCoordination() } catch { throw S3Error(error) }
             if id.number > 0 {
@@ -55,7 +55,7 @@ extension MetadataService {
         do throws(S3Error) {
             guard let id = try RequestID(context) else { return answer(context, call) }
             if id.number == 0, engine.canStore(.coordination), var caller = try? caller(context) {
-                let attempt = try id.attempt(at: message, by: caller)
+                let attempt = try id.attempt(at: message, by: caller, isCharged: engine.canStore(.allowances))
                 var call = call
                 caller.attempt = attempt
                 call.recover = { error throws(S3Error) in try replay(try await recordedReplies(to: attempt, after: error)) }
@@ -113,7 +113,7 @@ private struct RequestID {
         (self.text, self.number) = (text, number)
     }
 
-    func attempt(at message: some Message, by caller: Caller) throws(S3Error) -> RequestAttempt {
+    func attempt(at message: some Message, by caller: Caller, isCharged: Bool) throws(S3Error) -> RequestAttempt {
         var options = BinaryEncodingOptions()
         options.useDeterministicOrdering = true
         guard let bytes: [UInt8] = try? message.serializedBytes(options: options) else {
@@ -122,7 +122,9 @@ private struct RequestID {
         let id = Self.hash(Array("\(caller.identity.owner.canonicalID)\0\(caller.identity.actor)\0\(text)".utf8))
         // Each method has a message type of its own.
         let parameters = Self.hash(Array(type(of: message).protoMessageName.utf8) + [0] + bytes)
-        return RequestAttempt(IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number)
+        return RequestAttempt(
+            IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number,
+            account: isCharged ? caller.identity.owner.canonicalID : nil)
     }
 
     private static func hash(_ bytes: [UInt8]) -> (high: UInt64, low: UInt64) {

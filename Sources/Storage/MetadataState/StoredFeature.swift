@@ -12,6 +12,8 @@ package enum StoredFeature: Sendable {
     case outsideStores
     /// The stamps of outside stores, notes of their claims, and confirmations of large deletions.
     case storeEvidence
+    /// Allowances for metadata, and the accounts of request records.
+    case allowances
     /// Part lists, and work on parts that is left for later entries.
     case partLists
     /// Leases that name their user.
@@ -25,6 +27,7 @@ package enum StoredFeature: Sendable {
         case .coordination: .coordination
         case .outsideStores: .outsideStores
         case .storeEvidence: .lastGoodCopy
+        case .allowances: .tenants
         case .partLists: .tenants
         case .userLeases: .tenants
         }

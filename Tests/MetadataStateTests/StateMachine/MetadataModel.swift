@@ -148,7 +148,8 @@ struct MetadataModel: Equatable {
         case .setObjectTagging(let request): return (.tagsChanged, name, request.key.bytes)
         case .setObjectACL(let request): return (.accessControlListChanged, name, request.key.bytes)
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
-            .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle,
+            .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects,
+            .pauseLifecycle,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
             .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
@@ -237,7 +238,8 @@ struct MetadataModel: Equatable {
                 guard !request.name.isEmpty else { throw EngineError(.invalidArgument) }
                 cursors[request.name] = request.position
                 return .success(.done)
-            case .setBucketLock, .setObjectLock, .setQuota, .expireObjects, .pauseLifecycle, .markTime, .rewrapKey, .readObject,
+            case .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects, .pauseLifecycle, .markTime,
+                .rewrapKey, .readObject,
                 .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
                 .forgetRequests, .outside, .tidyParts, .recoverBodies:
                 throw EngineError(.invalidArgument, "the model has no controls")

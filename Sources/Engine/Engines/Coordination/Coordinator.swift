@@ -1,8 +1,9 @@
+import KeyValueStore
 package import Logging
 package import MetadataState
 
-/// The background work for leases, parts, external bodies, request ids and outside stores, and the reads that go with them. Every node
-/// runs one.
+/// The background work for leases, parts, external bodies, request ids, allowances and outside stores, and the reads that go with them.
+/// Every node runs one.
 package final class Coordinator: Sendable {
     package let engine: any CoordinatedEngine
     package let leases: LeaseService
@@ -50,8 +51,9 @@ package final class Coordinator: Sendable {
         async let counting: Void = repeatedly(every: .seconds(1), countExternalBodies)
         async let tidying: Void = repeatedly(every: .seconds(1), runPartTasks)
         async let linking: Void = repeatedly(every: .seconds(10), linkManifests)
+        async let weighing: Void = repeatedly(every: .seconds(1), countMetadata)
         await repeatedly(every: .milliseconds(RequestRecord.retentionMilliseconds / 2), forgetRequests)
-        _ = await (keeping, moving, collecting, scrubbing, tidying, linking, counting)
+        _ = await (keeping, weighing, moving, collecting, scrubbing, tidying, linking, counting)
     }
 
     private var isActive: Bool { !Task.isCancelled && isInCharge() && engine.canStore(.coordination) }
@@ -112,6 +114,31 @@ package final class Coordinator: Sendable {
             try? await Task.sleep(for: min(start.duration(to: .now) * 4, .seconds(1)))
         }
         try? await Task.sleep(for: .seconds(86_400))
+    }
+
+    private func countMetadata() async throws(EngineError) {
+        guard isActive, engine.canStore(.allowances) else { return }
+        let (view, due) = try await engine.scan(.eventual) {
+            reader throws(MetadataReadError) -> (EngineView, [MetadataCensus]) in
+            do throws(MetadataStoreFailure) {
+                return (reader.view, try MetadataCensus.all(in: reader.view.snapshot, counted: false))
+            } catch { throw .failed(error.metadataError) }
+        }
+        for var census in due {
+            while !census.isDone {
+                guard isActive else { return }
+                let (start, before) = (ContinuousClock.now, census)
+                census = try await engine.scan(.eventual) { _ throws(MetadataReadError) -> MetadataCensus in
+                    var next = before
+                    do throws(MetadataStoreFailure) { try next.step(view.snapshot) } catch {
+                        throw .failed(error.metadataError)
+                    }
+                    return next
+                }
+                try? await Task.sleep(for: min(start.duration(to: .now), .seconds(1)))
+            }
+            try await engine.writeUntilCancelled(census.result)
+        }
     }
 
     private func forgetRequests() async throws(EngineError) {

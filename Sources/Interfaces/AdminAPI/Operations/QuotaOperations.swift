@@ -16,7 +16,7 @@ extension AdminRoute {
 
 extension QuotaChange {
     fileprivate init(_ body: [UInt8]) throws(AdminError) {
-        let fields = try RequestFields(body, known: ["bucket", "account", "max_bytes", "max_objects"])
+        let fields = try RequestFields(body, known: ["bucket", "account", "max_bytes", "max_objects", "max_metadata_bytes"])
         func limit(_ name: String) throws(AdminError) -> Limit? {
             fields.isNull(name) ? Limit(nil) : try fields.number(name, in: 0...Limit.valueMax).map { Limit($0) }
         }
@@ -25,8 +25,9 @@ extension QuotaChange {
             throw .malformed("Specify either 'bucket' or 'account'.")
         }
         self.init(bucket == nil ? .account : .bucket, name, bytes: try limit("max_bytes"), objects: try limit("max_objects"))
-        if bytes == nil, objects == nil {
-            throw .malformed("Specify 'max_bytes', 'max_objects' or both; null removes a limit.")
+        metadata = try limit("max_metadata_bytes")
+        if bytes == nil, objects == nil, metadata == nil {
+            throw .malformed("Specify 'max_bytes', 'max_objects' or 'max_metadata_bytes'; null removes a limit.")
         }
     }
 }
@@ -34,7 +35,9 @@ extension QuotaChange {
 extension AuditEvent {
     fileprivate init(_ change: QuotaChange) {
         self.init(action: "set-quota", target: "\(change.scope.rawValue)=\(change.name.prefix(128))", isCommand: true)
-        for case (let name, let limit?) in [("max_bytes", change.bytes), ("max_objects", change.objects)] {
+        for case (let name, let limit?) in [
+            ("max_bytes", change.bytes), ("max_objects", change.objects), ("max_metadata_bytes", change.metadata),
+        ] {
             target += " \(name)=\(limit.value?.description ?? "none")"
         }
     }

@@ -5,7 +5,10 @@ import {head} from "./operations.js";
 import {ask, button, bytes, counted, field, form, h, link, note, number, row, table} from "./ui.js";
 
 /** @typedef {import("./editing.js").Values} Values */
-/** @typedef {{scope: string, name: string, max_bytes?: number, max_objects?: number, used_bytes?: number, used_objects?: number}} Quota */
+/**
+ * @typedef {{scope: string, name: string, max_bytes?: number, max_objects?: number, used_bytes?: number, used_objects?: number,
+ *   max_metadata_bytes?: number, allowance_bytes?: number, used_metadata_bytes?: number, used_request_bytes?: number, counting?: boolean}} Quota
+ */
 
 /**
  * Largest first.
@@ -17,13 +20,17 @@ const units = {TiB: 2 ** 40, TB: 1e12, GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 
  * Of the limit that is closest.
  * @param {Quota} quota
  */
-const usedShare = quota => Math.max(...[[quota.used_bytes, quota.max_bytes], [quota.used_objects, quota.max_objects]]
-  .map(([used = 0, limit = Infinity]) => (limit ? used / limit : 1)));
+const usedShare = quota => Math.max(...[
+  [quota.used_bytes, quota.max_bytes], [quota.used_objects, quota.max_objects],
+  [quota.used_metadata_bytes, quota.allowance_bytes], [quota.used_request_bytes, quota.allowance_bytes],
+].map(([used = 0, limit = Infinity]) => (limit ? used / limit : 1)));
 
 /** @param {Quota} quota */
 const useInWords = quota => [
   quota.max_bytes !== undefined && `${bytes(quota.used_bytes)} of ${bytes(quota.max_bytes)}`,
   quota.max_objects !== undefined && `${number(quota.used_objects)} of ${counted(quota.max_objects, "object")}`,
+  quota.allowance_bytes !== undefined && `metadata ${quota.counting ? "at least " : ""}${bytes(quota.used_metadata_bytes)} of ${bytes(quota.allowance_bytes)}`,
+  quota.used_request_bytes && `request ids ${bytes(quota.used_request_bytes)} of ${bytes(quota.allowance_bytes)}`,
 ].filter(Boolean).join(", ");
 
 /** @param {Quota} quota */
@@ -44,19 +51,24 @@ export function* quotaProblems(nearLimit) {
 /** @param {Quota} [quota] */
 function limitFields(quota) {
   const size = quota?.max_bytes;
+  const allowance = quota?.max_metadata_bytes;
   const unit = Object.keys(units).find(name => size && size % units[name] === 0) ?? "GB";
   const limit = {type: "number", min: 0, placeholder: "No limit"};
   return h(
     "div.fields", field("Size", "size", {...limit, step: "any", value: size && size / units[unit]}),
-    field("Unit", "unit", {options: Object.keys(units).reverse(), value: unit}), field("Objects", "objects", {...limit, value: quota?.max_objects}));
+    field("Unit", "unit", {options: Object.keys(units).reverse(), value: unit}), field("Objects", "objects", {...limit, value: quota?.max_objects}),
+    field("Metadata in MiB", "metadata", {...limit, placeholder: "Default", step: "any", value: allowance && allowance / units.MiB}));
 }
 
 /**
- * Sends only the limits that differ from those shown, so that someone else's change to the other one stays.
+ * Sends only the limits that differ from those shown, so that someone else's change to another one stays.
  * @param {Quota} shown @param {Values} values
  */
-async function save(shown, {size, unit, objects}) {
-  const limits = [["max_bytes", size ? Math.round(+size * units[unit]) : null, shown.max_bytes], ["max_objects", objects ? +objects : null, shown.max_objects]];
+async function save(shown, {size, unit, objects, metadata}) {
+  const limits = [
+    ["max_bytes", size ? Math.round(+size * units[unit]) : null, shown.max_bytes], ["max_objects", objects ? +objects : null, shown.max_objects],
+    ["max_metadata_bytes", metadata ? Math.round(+metadata * units.MiB) : null, shown.max_metadata_bytes],
+  ];
   const changed = limits.filter(([, wanted, old = null]) => wanted !== old);
   if (!changed.length) throw new Error("No limit has changed.");
   if (changed.some(([, wanted]) => !Number.isSafeInteger(wanted ?? 0))) throw new Error("That limit is too large. Leave the field empty for no limit.");
@@ -80,7 +92,7 @@ const add = () => ask("Add a quota", [
 
 /** @param {Quota} quota */
 const edit = quota => ask(
-  `Quota of ${quota.name}`, [h("p.quiet", "Empty both limits to remove the quota."), limitFields(quota)], "Save",
+  `Quota of ${quota.name}`, [h("p.quiet", "Empty all limits to remove the quota."), limitFields(quota)], "Save",
   (/** @type {Values} */ values) => save(quota, values));
 
 export async function quotas() {

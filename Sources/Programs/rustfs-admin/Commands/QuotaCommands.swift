@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct QuotaCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "quota", abstract: "Limit the bytes and objects of a bucket or an account.",
+        commandName: "quota", abstract: "Limit the bytes, objects and metadata of a bucket or an account.",
         subcommands: [Change.self, Clear.self, List.self])
 
     struct Target: ParsableArguments {
@@ -24,7 +24,7 @@ struct QuotaCommands: ParsableCommand {
 
     struct Change: AdminCommand {
         static let configuration = CommandConfiguration(
-            commandName: "set", abstract: "Set one or both limits of a quota.",
+            commandName: "set", abstract: "Set limits of a quota.",
             discussion: "A limit that you omit keeps its value. A limit below the current use deletes nothing.")
 
         @OptionGroup var connection: ConnectionOptions
@@ -38,11 +38,23 @@ struct QuotaCommands: ParsableCommand {
         @Option(help: ArgumentHelp("The most current objects and unfinished uploads, or none.", valueName: "count"))
         var objects: String?
 
+        @Option(help: ArgumentHelp("The allowance for metadata, like 100MiB, or default.", valueName: "size"))
+        var metadata: String?
+
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
-            guard bytes != nil || objects != nil else { throw .usage("Specify --bytes, --objects or both.") }
-            let change = try target.change(
+            guard bytes != nil || objects != nil || metadata != nil else {
+                throw .usage("Specify --bytes, --objects or --metadata.")
+            }
+            var change = try target.change(
                 bytes: try Self.limit(bytes, "--bytes takes a size like 10GiB or 1.5TB", Amount.byteCount),
                 objects: try Self.limit(objects, "--objects takes a whole number") { UInt64($0) })
+            if let metadata {
+                let value = Amount.byteCount(metadata)
+                guard metadata == "default" || (value ?? UInt64.max) <= QuotaChange.Limit.valueMax else {
+                    throw .usage("'\(metadata)' is not a valid allowance: --metadata takes a size like 100MiB, or default.")
+                }
+                change.metadata = QuotaChange.Limit(value)
+            }
             try await apply(change, client)
         }
 
@@ -59,13 +71,17 @@ struct QuotaCommands: ParsableCommand {
     }
 
     struct Clear: AdminCommand {
-        static let configuration = CommandConfiguration(abstract: "Remove both limits of a quota.")
+        static let configuration = CommandConfiguration(abstract: "Remove all limits of a quota.")
 
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var target: Target
 
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
-            try await apply(try target.change(bytes: QuotaChange.Limit(nil), objects: QuotaChange.Limit(nil)), client)
+            var change = try target.change(bytes: QuotaChange.Limit(nil), objects: QuotaChange.Limit(nil))
+            // A server of an earlier release would refuse the field.
+            let all: QuotaListDocument = try await document(client, "/quotas")
+            if all.quotas.contains(where: { $0.maxMetadataBytes != nil }) { change.metadata = QuotaChange.Limit(nil) }
+            try await apply(change, client)
         }
     }
 
@@ -76,9 +92,15 @@ struct QuotaCommands: ParsableCommand {
 
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
             let all: QuotaListDocument = try await document(client, "/quotas")
-            var table = TextTable([("SCOPE", .left), ("NAME", .left), ("BYTES", .right), ("OBJECTS", .right), ("USED", .right)])
+            var table = TextTable([
+                ("SCOPE", .left), ("NAME", .left), ("BYTES", .right), ("OBJECTS", .right), ("USED", .right),
+                ("METADATA", .right), ("REQUEST IDS", .right),
+            ])
             for quota in all.quotas {
-                table.add([quota.scope.rawValue, quota.name, quota.bytes, quota.objects, "\(quota.usedPercent)%"])
+                table.add([
+                    quota.scope.rawValue, quota.name, quota.bytes, quota.objects, "\(quota.usedPercent)%",
+                    quota.metadata ?? "-", quota.requests ?? "-",
+                ])
             }
             connection.output.show(
                 json: AdminJSON.encode(all), lines: all.quotas.isEmpty ? ["There are no quotas."] : table.lines)
@@ -96,7 +118,18 @@ extension AdminCommand {
 
 extension QuotaDocument {
     var line: String { "Quota of \(scope.rawValue) \(name): \(use)" }
-    var use: String { usedBytes == nil ? "none" : "\(usedPercent)% used (size \(bytes), objects \(objects))" }
+    var use: String { usedBytes == nil ? "none" : "\(usedPercent)% used (size \(bytes), objects \(objects))\(allowanceUse)" }
+
+    private var allowanceUse: String {
+        (metadata.map { "; metadata \($0)" } ?? "") + (requests.map { ", request ids \($0)" } ?? "")
+    }
+    fileprivate var metadata: String? { share(usedMetadataBytes).map { counting == true ? "\($0) (counting)" : $0 } }
+    fileprivate var requests: String? { share(usedRequestBytes) }
+
+    private func share(_ used: UInt64?) -> String? {
+        guard let used, let allowanceBytes else { return nil }
+        return "\(Amount.bytes(used, isBinary: true)) of \(Amount.bytes(allowanceBytes, isBinary: true))"
+    }
 
     fileprivate var objects: String { "\(usedObjects ?? 0)" + (maxObjects.map { " of \($0)" } ?? "") }
 

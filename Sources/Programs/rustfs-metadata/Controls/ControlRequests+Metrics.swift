@@ -89,6 +89,11 @@ extension ControlRequests {
                     .gauge("quota_limit_\(unit)", "The \(unit) that a bucket or an account may have.", limit, labels: labels))
                 samples.append(.gauge("quota_used_\(unit)", "The \(unit) that count against the quota.", used, labels: labels))
             }
+            for case (let name, let help, let value?) in [
+                ("quota_allowance_bytes", "The allowance for metadata, and that for request records.", quota.allowanceBytes),
+                ("quota_used_metadata_bytes", "The metadata that counts against the allowance.", quota.usedMetadataBytes),
+                ("quota_used_request_bytes", "The request records that count against the allowance.", quota.usedRequestBytes),
+            ] { samples.append(.gauge(name, help, value, labels: labels)) }
         }
         return samples
     }

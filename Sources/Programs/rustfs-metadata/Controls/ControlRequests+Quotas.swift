@@ -20,9 +20,11 @@ extension ControlRequests {
             id = try owners.account(named: request.name).canonicalID
             old = try await stored(id)
         }
-        var limits = Quota(byteCountMax: old.maxBytes, objectCountMax: old.maxObjects)
+        var limits = Quota(
+            byteCountMax: old.maxBytes, objectCountMax: old.maxObjects, metadataByteCountMax: old.maxMetadataBytes)
         if let bytes = request.bytes { limits.byteCountMax = bytes.value }
         if let objects = request.objects { limits.objectCountMax = objects.value }
+        if let metadata = request.metadata { limits.metadataByteCountMax = metadata.value }
         let write = SetQuota(request.scope == .bucket ? .bucket : .account, id, quota: limits)
         try await change { () async throws(EngineError) in try await engine.write(write) }
         do { return try await stored(id) } catch {
@@ -31,7 +33,8 @@ extension ControlRequests {
     }
 
     func quotas(in reader: Reader) throws(MetadataReadError) -> [QuotaDocument] {
-        var all = try reader.accountQuotas().map { QuotaDocument(.account, accountName($0.owner), $0.record) }
+        var all: [QuotaDocument] = []
+        for (owner, _) in try reader.accountQuotas() { all.append(try quota(.account, owner, in: reader)) }
         for (name, record) in try reader.buckets(where: { $0.hasQuota }) {
             all.append(QuotaDocument(.bucket, name, try reader.quota(of: record)))
         }
@@ -42,7 +45,9 @@ extension ControlRequests {
     func quota(_ scope: QuotaDocument.Scope, _ id: String, in reader: Reader) throws(MetadataReadError) -> QuotaDocument {
         if scope == .bucket { return QuotaDocument(scope, id, try reader.quota(of: try reader.existingBucket(id))) }
         let record = try reader.record(KeySchema.quota(ofAccount: id), in: KeySchema.system, QuotaRecord.decode)
-        return QuotaDocument(scope, accountName(id), record)
+        var document = QuotaDocument(scope, accountName(id), record)
+        if document.allowanceBytes != nil { document.usedRequestBytes = try reader.requestWeight(of: id) }
+        return document
     }
 
     /// The display name, if it identifies the account.
@@ -57,5 +62,8 @@ extension QuotaDocument {
         self.init(scope, name)
         (maxBytes, maxObjects) = (record?.quota.byteCountMax, record?.quota.objectCountMax)
         (usedBytes, usedObjects) = (record?.byteCount, record?.objectCount)
+        guard let record, record.metadata.epoch != 0 else { return }
+        (maxMetadataBytes, allowanceBytes) = (record.quota.metadataByteCountMax, record.allowance)
+        (usedMetadataBytes, counting) = (record.metadata.byteCount, record.metadata.inherited == nil)
     }
 }

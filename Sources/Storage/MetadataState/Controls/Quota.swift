@@ -2,10 +2,13 @@
 package struct Quota: FieldRecord {
     package var byteCountMax: UInt64?
     package var objectCountMax: UInt64?
+    /// Nil: the default (`QuotaRecord.allowance`). It is encoded at the end of what contains the quota.
+    package var metadataByteCountMax: UInt64?
 
-    package init(byteCountMax: UInt64? = nil, objectCountMax: UInt64? = nil) {
+    package init(byteCountMax: UInt64? = nil, objectCountMax: UInt64? = nil, metadataByteCountMax: UInt64? = nil) {
         self.byteCountMax = byteCountMax
         self.objectCountMax = objectCountMax
+        self.metadataByteCountMax = metadataByteCountMax
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -18,7 +21,7 @@ package struct Quota: FieldRecord {
         objectCountMax = try reader.readNumber(bytes)
     }
 
-    package var isEmpty: Bool { byteCountMax == nil && objectCountMax == nil }
+    package var isEmpty: Bool { byteCountMax == nil && objectCountMax == nil && metadataByteCountMax == nil }
 }
 
 /// A quota and how much of it is used, exact at all times.
@@ -28,6 +31,7 @@ package struct QuotaRecord: FieldRecord {
     package var byteCount: UInt64
     /// Current objects and unfinished uploads.
     package var objectCount: UInt64
+    package var metadata = MetadataUse()
 
     package init(quota: Quota, byteCount: UInt64 = 0, objectCount: UInt64 = 0) {
         self.quota = quota
@@ -39,13 +43,22 @@ package struct QuotaRecord: FieldRecord {
         quota.append(to: &bytes)
         bytes.appendLittleEndian(byteCount)
         bytes.appendLittleEndian(objectCount)
+        guard hasAllowanceFields else { return }
+        bytes.appendField(quota.metadataByteCountMax)
+        metadata.append(to: &bytes)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
         quota = try Quota(&reader, bytes)
         byteCount = try reader.readUInt64(bytes)
         objectCount = try reader.readUInt64(bytes)
+        guard reader.offset < bytes.byteCount else { return }
+        quota.metadataByteCountMax = try reader.readNumber(bytes)
+        metadata = try MetadataUse(&reader, bytes)
+        guard hasAllowanceFields else { throw RecordDamage("QuotaRecord", "its allowance is empty") }
     }
+
+    private var hasAllowanceFields: Bool { quota.metadataByteCountMax != nil || metadata != MetadataUse() }
 
     /// A change that adds nothing is always allowed. Any other must leave both figures within their limits.
     package func allows(bytes: Int, objects: Int) -> Bool {

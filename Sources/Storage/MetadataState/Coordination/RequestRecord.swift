@@ -3,8 +3,12 @@ package final class RequestAttempt: FieldRecord {
     package let token: IdempotencyToken
     /// 0 for the first attempt.
     package let number: UInt64
+    /// The caller's, which pays for the record. Needs `ClusterVersion.tenants`. It is encoded by what contains the attempt.
+    package let account: String?
 
-    package init(_ token: IdempotencyToken, number: UInt64) { (self.token, self.number) = (token, number) }
+    package init(_ token: IdempotencyToken, number: UInt64, account: String? = nil) {
+        (self.token, self.number, self.account) = (token, number, account)
+    }
 
     package func append(to bytes: inout [UInt8]) {
         for field in [token.high, token.low, token.parameters, number] { bytes.appendLittleEndian(field) }
@@ -14,10 +18,11 @@ package final class RequestAttempt: FieldRecord {
         token = try IdempotencyToken(
             high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), parameters: reader.readUInt64(bytes))
         number = try reader.readUInt64(bytes)
+        account = nil
     }
 
     package static func == (left: RequestAttempt, right: RequestAttempt) -> Bool {
-        left.token == right.token && left.number == right.number
+        left.token == right.token && left.number == right.number && left.account == right.account
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(token) }
@@ -36,6 +41,8 @@ package struct RequestRecord: FieldRecord {
     package var attempt: UInt64
     /// To all changes but the checks. Empty: the write has not been made.
     package var replies: [MetadataReply]
+    /// Nil: it is the embedding program's, or from before `ClusterVersion.tenants`.
+    package var account: String?
 
     package init(expiresMilliseconds: UInt64, parameters: UInt64, attempt: UInt64 = 0, replies: [MetadataReply] = []) {
         self.expiresMilliseconds = expiresMilliseconds
@@ -49,6 +56,7 @@ package struct RequestRecord: FieldRecord {
         bytes.appendLittleEndian(parameters)
         bytes.appendLittleEndian(attempt)
         bytes.appendList(replies)
+        if let account { bytes.appendField(account) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -56,6 +64,7 @@ package struct RequestRecord: FieldRecord {
         parameters = try reader.readUInt64(bytes)
         attempt = try reader.readUInt64(bytes)
         replies = try reader.readList(bytes)
+        if reader.offset < bytes.byteCount { account = try reader.readText(bytes) }
     }
 }
 

@@ -53,6 +53,9 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case recoverBodies = 46
     case tidyParts = 47
     case grantUserLease = 47
+    case setQuotaWithAllowance = 50
+    case countMetadata = 51
+    case fenceOwnedRequest = 52
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -80,6 +83,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case setBucketLock(SetBucketLock)
     case setObjectLock(SetObjectLock)
     case setQuota(SetQuota)
+    case countMetadata(CountMetadata)
     case expireObjects(ExpireObjects)
     case pauseLifecycle(PauseLifecycle)
     case markTime(MarkTime)
@@ -125,6 +129,7 @@ extension MetadataChange {
         case .setBucketLock(let request): visitor.visit(request)
         case .setObjectLock(let request): visitor.visit(request)
         case .setQuota(let request): visitor.visit(request)
+        case .countMetadata(let request): visitor.visit(request)
         case .expireObjects(let request): visitor.visit(request)
         case .pauseLifecycle(let request): visitor.visit(request)
         case .markTime(let request): visitor.visit(request)
@@ -169,7 +174,8 @@ extension MetadataChange {
         case .abandonBodies: try AbandonBodies(from: &decoder).change
         case .setBucketLock: try SetBucketLock(from: &decoder).change
         case .setObjectLock: try SetObjectLock(from: &decoder).change
-        case .setQuota: try SetQuota(from: &decoder).change
+        case .countMetadata: try CountMetadata(from: &decoder).change
+        case .setQuota, .setQuotaWithAllowance: try SetQuota(from: &decoder).change
         case .expireObjects: try ExpireObjects(from: &decoder).change
         case .pauseLifecycle: try PauseLifecycle(from: &decoder).change
         case .markTime: try MarkTime(from: &decoder).change
@@ -181,7 +187,7 @@ extension MetadataChange {
         case .keepLeases: try KeepLeases(from: &decoder).change
         case .acknowledgeReleased: try AcknowledgeReleased(from: &decoder).change
         case .countExternalBodies: try CountExternalBodies(from: &decoder).change
-        case .fenceRequest: try FenceRequest(from: &decoder).change
+        case .fenceRequest, .fenceOwnedRequest: try FenceRequest(from: &decoder).change
         case .forgetRequests: try ForgetRequests(from: &decoder).change
         case .outside: try OutsideChange(from: &decoder).change
         case .recoverBodies: try RecoverBodies(from: &decoder).change

@@ -67,12 +67,19 @@ struct OperationDecoder: ~Escapable {
 
     mutating func readCause() throws(DecodingError) -> ChangeCause {
         let code = try readUInt8()
-        guard let means = ChangeCause.Means(rawValue: code & ~MetadataOperation.requestFlag) else {
+        let hasRequest = code & MetadataOperation.requestFlag != 0
+        let flags: UInt8 = hasRequest ? MetadataOperation.requestFlag | MetadataOperation.accountFlag : 0
+        guard let means = ChangeCause.Means(rawValue: code & ~flags) else {
             throw DecodingError("a change has an unknown cause")
         }
         var cause = ChangeCause(actor: try readText(), means: means)
-        if code & MetadataOperation.requestFlag != 0 { cause.request = try readRecord() as RequestAttempt }
+        if hasRequest { cause.request = try readAttempt(hasAccount: code & MetadataOperation.accountFlag != 0) }
         return cause
+    }
+
+    mutating func readAttempt(hasAccount: Bool) throws(DecodingError) -> RequestAttempt {
+        let attempt: RequestAttempt = try readRecord()
+        return hasAccount ? RequestAttempt(attempt.token, number: attempt.number, account: try readText()) : attempt
     }
 
     /// Ascending.

@@ -10,6 +10,8 @@ extension MetadataOperation {
     package static let causedLayoutVersion: UInt8 = 4
     /// In the byte of the means: a `RequestAttempt` follows the actor.
     package static let requestFlag: UInt8 = 128
+    /// Beside `requestFlag`: the attempt's account follows it.
+    package static let accountFlag: UInt8 = 64
     /// No body has more holders.
     package static let bodyHolderCountMax = 255
     /// Layout version, type, opID, timestamp.
@@ -24,9 +26,16 @@ extension MetadataOperation {
         encoder.writeInteger(opID)
         encoder.writeInteger(timestamp)
         if let cause {
-            encoder.bytes.append(cause.means.rawValue | (cause.request === nil ? 0 : Self.requestFlag))
+            var code = cause.means.rawValue
+            if let request = cause.request {
+                code |= request.account == nil ? Self.requestFlag : Self.requestFlag | Self.accountFlag
+            }
+            encoder.bytes.append(code)
             encoder.write(cause.actor)
-            cause.request?.append(to: &encoder.bytes)
+            if let request = cause.request {
+                request.append(to: &encoder.bytes)
+                if let account = request.account { encoder.write(account) }
+            }
         }
         if !bodyHolders.isEmpty || cause != nil {
             precondition(bodyHolders.count <= Self.bodyHolderCountMax, "a body with more holders than nodes")

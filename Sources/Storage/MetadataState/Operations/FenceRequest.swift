@@ -14,14 +14,18 @@ extension FenceRequest: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.fenceRequest, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: true)
+        let isOwned = attempt.account != nil
+        return OperationTraits(
+            isOwned ? .fenceOwnedRequest : .fenceRequest, needs: isOwned ? .tenants : .coordination, body: nil,
+            extraByteCount: 0, onlyRemoves: true)
     }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(record: attempt)
+        if let account = attempt.account { encoder.write(account) }
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
-        attempt = try decoder.readRecord()
+        attempt = try decoder.readAttempt(hasAccount: decoder.changeType == .fenceOwnedRequest)
     }
 }

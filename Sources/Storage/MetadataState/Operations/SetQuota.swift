@@ -20,16 +20,21 @@ extension SetQuota: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.setQuota, needs: .controls, body: nil, extraByteCount: 0, onlyRemoves: true)
+        let isPlain = quota.metadataByteCountMax == nil
+        return OperationTraits(
+            isPlain ? .setQuota : .setQuotaWithAllowance, needs: isPlain ? .controls : .tenants, body: nil, extraByteCount: 0,
+            onlyRemoves: true)
     }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.writeInteger(scope.rawValue)
         encoder.write(name)
         encoder.write(record: quota)
+        if let allowance = quota.metadataByteCountMax { encoder.writeInteger(allowance) }
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         try self.init(decoder.readCode(unknown: "a quota's scope is unknown"), decoder.readText(), quota: decoder.readRecord())
+        if decoder.changeType == .setQuotaWithAllowance { quota.metadataByteCountMax = try decoder.readUInt64() }
     }
 }

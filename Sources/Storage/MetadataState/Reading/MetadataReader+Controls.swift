@@ -46,6 +46,7 @@ extension MetadataReader {
         for (key, refusal) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner.canonicalID) {
             let quota = try record(key, in: KeySchema.system, QuotaRecord.decode)
             if quota?.allows(bytes: bytes, objects: isNew ? 1 : 0) == false { throw .failed(refusal) }
+            if replaced == nil, quota?.isAllowanceFull == true { throw .failed(EngineError.allowanceFull(key)) }
         }
     }
 

@@ -73,14 +73,21 @@ extension MetadataReader {
         try record(KeySchema.request(token), in: KeySchema.system, RequestRecord.decode)
     }
 
-    /// Looks at up to 1,000 records from a key on. - Returns: those that have expired, and the key to go on with, if any.
+    package func requestWeight(of account: String) throws(MetadataReadError) -> UInt64 {
+        try record(KeySchema.requestWeight(of: account), in: KeySchema.system, UInt64.decode) ?? 0
+    }
+
+    /// Looks at up to 1,000 records from a key on, or about 512 KiB of them, since applying `ForgetRequests` reads them again.
+    /// - Returns: those that have expired, and the key to go on with, if any.
     @specialized(where Reader == RocksDBSnapshot)
     package func expiredRequests(
         from key: [UInt8], at milliseconds: UInt64
     ) throws(MetadataReadError) -> (requests: [RequestAttempt], next: [UInt8]?) {
         var found: [RequestAttempt] = []
         var cursor = try cursor(in: KeySchema.system, from: key, to: KeySchema.past(KeySchema.requestPrefix))
-        for _ in 0..<Self.pageCountMax where cursor.isValid {
+        var byteCount = 0
+        for _ in 0..<Self.pageCountMax where cursor.isValid && byteCount < 512 << 10 {
+            byteCount += cursor.withValue { $0.byteCount }
             let record = try cursor.decodeValue(RequestRecord.decode)
             if record.expiresMilliseconds <= milliseconds {
                 let key = cursor.copiedKey

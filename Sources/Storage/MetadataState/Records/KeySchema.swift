@@ -183,10 +183,14 @@ package enum KeySchema {
 
     /// The key of one version in `objects`, `manifests` and `inline`.
     package static func version(_ bucket: BucketID, _ objectKey: [UInt8], _ position: CommitPosition) -> [UInt8] {
-        [UInt8](byteCountMax: bucketIDByteCount + escapedByteCount(objectKey) + terminatorByteCount + positionByteCount) {
-            key in
+        let escapedCount = escapedByteCount(objectKey)
+        return [UInt8](byteCountMax: bucketIDByteCount + escapedCount + terminatorByteCount + positionByteCount) { key in
             key.appendBigEndian(bucket.value)
-            appendEscaped(objectKey, to: &key)
+            if escapedCount == objectKey.count {
+                key.append(copying: objectKey.span)
+            } else {
+                appendEscaped(objectKey, to: &key)
+            }
             appendTerminator(terminator, to: &key)
             key.appendBigEndian(~position.index)
             key.appendBigEndian(~position.offset)

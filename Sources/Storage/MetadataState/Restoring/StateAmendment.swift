@@ -80,13 +80,19 @@ extension MetadataStateMachine {
             case .markLost(let body):
                 try relocate(body.id, to: nil, &writer)
                 try writer.update(KeySchema.lost(body.id)) { (length: inout UInt64?) in length = body.length }
-            case .rewrap(let request): _ = try rewrapKey(request, &writer)
+            case .rewrap(let request):
+                try startMeter(in: request.bucket.name, &writer)
+                _ = try rewrapKey(request, &writer)
+                try settleMeter(&writer)
             case .keep(let record):
                 let request = ChangeAccess(expected: access?.record.version, changes: [record])
                 let operation = MetadataOperation(opID: 0, timestamp: 0, change: request.change)
                 _ = try changeAccess(request, ChangeContext(operation, index, 0), &writer, &effects)
             case .fork(let lineage, let claimed): outside?.lineages.fork(to: lineage, at: index, stores: Array(claimed))
-            case .finishPartTasks: _ = try tidyParts(.run(tasks), amendmentContext, &writer, &effects)
+            case .finishPartTasks:
+                try startMeter(in: nil, &writer)
+                _ = try tidyParts(.run(tasks), amendmentContext, &writer, &effects)
+                try settleMeter(&writer)
             case .giveUp: break
             }
         } catch { throw Self.failure(error) }

@@ -14,6 +14,8 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
     private(set) var digest: StateDigest
     /// So that a refusal can be shown to have left no writes.
     private(set) var writeCount = 0
+    /// Set during a change that may count against an allowance. Inline bytes are weighed with their version.
+    var meter: Meter?
 
     init(_ transaction: Transaction, digest: StateDigest) {
         self.transaction = transaction
@@ -30,6 +32,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
     ) -> StateDigest {
         precondition(family.index != KeySchema.inline.index, "inline bytes count by the hash in their record")
         writeCount += 1
+        meter?.willWrite(key, in: family, transaction)
         let new = RecordHash.contribution(family, key, value)
         if let old { digest.subtract(old) }
         digest.add(new)
@@ -41,6 +44,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         precondition(family.index != KeySchema.inline.index, "inline bytes count by the hash in their record")
         writeCount += 1
         digest.subtract(old)
+        meter?.willWrite(key, in: family, transaction)
         transaction.delete(key, in: family)
     }
 
@@ -75,13 +79,25 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
 
     mutating func putInline(_ bytes: UnsafeRawBufferPointer, for key: [UInt8]) {
         writeCount += 1
+        meter?.willWrite(key, in: KeySchema.objects, transaction)
         unsafe transaction.put(copying: bytes, for: key, in: KeySchema.inline)
     }
 
     mutating func deleteInline(_ key: [UInt8]) {
         writeCount += 1
+        meter?.willWrite(key, in: KeySchema.objects, transaction)
         transaction.delete(key, in: KeySchema.inline)
     }
+
+    mutating func finishMeter() throws(ApplyStop) -> [[UInt8]: Int] {
+        guard let finished = meter.take() else { return [:] }
+        do { return try finished.finish(transaction) } catch { throw .failed(error) }
+    }
+
+    var savepoint: TransactionSavepoint { transaction.savepoint }
+
+    /// The caller must also go back to its copy of this value.
+    func rollBack(to savepoint: TransactionSavepoint) { transaction.rollBack(to: savepoint) }
 
     // MARK: Reading
 

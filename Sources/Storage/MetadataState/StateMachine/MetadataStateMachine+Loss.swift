@@ -23,13 +23,15 @@ extension MetadataStateMachine {
     ) throws(MetadataStoreFailure) {
         var writer = DigestingTransaction(transaction, digest: digest)
         do throws(ApplyStop) {
+            try startMeter(in: lost.bucket, &writer)
             switch lost.kind {
             case .version(let id): try giveUpVersion(id, of: lost, &writer, &effects)
             case .part(let upload, let number):
                 try giveUpPart(KeySchema.part(upload, number), &writer, &effects)
                 let bucket = try bucket(BucketReference(name: lost.bucket, requiredOwner: nil), writer)
-                try charge(bucket, bytes: 0 &- lost.size, objects: 0, &writer)
+                try charge(bucket, bytes: 0 &- lost.size, objects: 0, parts: -RecordWeight.ofPart(isExternal: false), &writer)
             }
+            try settleMeter(&writer)
         } catch { throw Self.failure(error) }
         digest = writer.digest
     }

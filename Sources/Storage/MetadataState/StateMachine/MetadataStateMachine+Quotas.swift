@@ -32,6 +32,7 @@ extension MetadataStateMachine {
         }
 
         try writer.update(key) { $0 = record }
+        if keepsLastGoodCopy { _ = try countMetadata(CountMetadata(quotaKey: key, epoch: 0, inherited: 0), &writer) }
         for bucket in buckets {
             changeControls(of: bucket.name, &writer, &effects) {
                 if request.scope == .account { $0.hasAccountQuota = record != nil } else { $0.hasQuota = record != nil }
@@ -100,11 +101,17 @@ extension MetadataStateMachine {
     }
 
     /// - Parameter bytes: added with wrap-around, like `CounterChange.bytes`.
+    /// - Parameter parts: the weight of the parts that unfinished uploads gain.
     func charge(
-        _ bucket: BucketView, bytes: UInt64, objects: Int, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+        _ bucket: BucketView, bytes: UInt64, objects: Int, parts: Int = 0,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        for (key, _) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner) {
+        guard bucket.controls.isUnderQuota else { return }
+        let keys = bucket.controls.quotas(of: bucket.id, owner: bucket.owner).map { $0.key }
+        writer.meter?.quotaKeys[bucket.id] = keys
+        for key in keys {
             try writer.update(key) { (record: inout QuotaRecord?) in
+                if isMetering { record?.metadata.growth &+= parts }
                 record?.byteCount &+= bytes
                 record?.objectCount &+= UInt64(truncatingIfNeeded: objects)
             }

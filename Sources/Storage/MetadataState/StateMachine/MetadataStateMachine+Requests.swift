@@ -5,12 +5,51 @@ import KeyValueStore
 /// Only successes are recorded. A client whose retry is refused must also know that its first attempt will not succeed later, so each
 /// retry begins with a `FenceRequest`.
 extension MetadataStateMachine {
-    func refusal(of attempt: RequestAttempt, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop)
+    func refusal(
+        of attempt: RequestAttempt, _ operation: MetadataOperation, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop)
         -> EngineError?
     {
-        guard let record: RequestRecord = try writer.record(KeySchema.request(attempt.token)) else { return nil }
-        guard record.parameters == attempt.token.parameters else { return EngineError(.idempotencyMismatch) }
-        return record.replies.isEmpty && record.attempt <= attempt.number ? nil : EngineError(.repeatedRequest)
+        if let record: RequestRecord = try writer.record(KeySchema.request(attempt.token)) {
+            guard record.parameters == attempt.token.parameters else { return EngineError(.idempotencyMismatch) }
+            guard record.replies.isEmpty, record.attempt <= attempt.number else { return EngineError(.repeatedRequest) }
+        }
+        let changes = operation.payload.changes
+        if changes.allSatisfy({ $0.opType == .readObject || $0.opType == .checkObject }) { return nil }
+        return try lackOfRoom(for: attempt, mayUseReserve: changes.allSatisfy(\.passesFullAllowance), writer)
+    }
+
+    /// No record is evicted, because its write could then take effect twice. The reserve is as large as the allowance.
+    private func lackOfRoom(
+        for attempt: RequestAttempt, mayUseReserve: Bool, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> EngineError? {
+        guard let account = attempt.account, let used: UInt64 = try writer.record(KeySchema.requestWeight(of: account)) else {
+            return nil
+        }
+        let quota: QuotaRecord? = try writer.record(KeySchema.quota(ofAccount: account))
+        let allowance = quota?.allowance ?? Allowance.openByteCount
+        guard (mayUseReserve ? used / 2 : used) >= allowance else { return nil }
+        return EngineError(.quotaExceeded, "the account's allowance for request ids is used up; wait, or send no request id")
+    }
+
+    /// Changes a record together with its account's total.
+    private func updateRequest(
+        _ attempt: RequestAttempt, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ change: (inout RequestRecord?) -> Void
+    ) throws(ApplyStop) {
+        var account = attempt.account
+        var growth: UInt64 = 0
+        try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
+            if let old = record, old.account != nil { (account, growth) = (old.account, 0 &- old.weight) }
+            change(&record)
+            record?.account = account
+            growth &+= record?.weight ?? 0
+        }
+        guard let account, growth != 0 else { return }
+        try writer.update(KeySchema.requestWeight(of: account)) { (total: inout UInt64?) in
+            let sum = (total ?? 0) &+ growth
+            total = sum == 0 ? nil : sum
+        }
     }
 
     func remember(
@@ -23,7 +62,7 @@ extension MetadataStateMachine {
         }
         // What only reads can be done again, and its replies may be large.
         if replies.allSatisfy({ if case .read = $0 { true } else { false } }) { return }
-        try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
+        try updateRequest(attempt, &writer) { record in
             record = RequestRecord(
                 expiresMilliseconds: max(
                     record?.expiresMilliseconds ?? 0, operation.timestamp &+ RequestRecord.retentionMilliseconds),
@@ -35,11 +74,13 @@ extension MetadataStateMachine {
         _ attempt: RequestAttempt, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
         let (key, parameters) = (KeySchema.request(attempt.token), attempt.token.parameters)
-        var record: RequestRecord = try writer.record(key) ?? RequestRecord(expiresMilliseconds: 0, parameters: parameters)
+        let known: RequestRecord? = try writer.record(key)
+        if known == nil { try refuse(lackOfRoom(for: attempt, mayUseReserve: true, writer)) }
+        var record = known ?? RequestRecord(expiresMilliseconds: 0, parameters: parameters)
         guard record.parameters == parameters else { throw .refused(.idempotencyMismatch) }
         record.attempt = max(record.attempt, attempt.number)
         record.expiresMilliseconds = context.timestamp &+ RequestRecord.retriedRetentionMilliseconds
-        try writer.update(key) { $0 = record }
+        try updateRequest(attempt, &writer) { $0 = record }
         return .done
     }
 
@@ -47,7 +88,7 @@ extension MetadataStateMachine {
         _ request: ForgetRequests, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
         for attempt in request.requests {
-            try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
+            try updateRequest(attempt, &writer) { record in
                 if record?.expiresMilliseconds ?? 0 <= context.timestamp { record = nil }
             }
         }

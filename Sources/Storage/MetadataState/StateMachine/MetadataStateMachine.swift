@@ -26,6 +26,8 @@ package struct MetadataStateMachine {
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
     var feed: FeedState
+    /// Whether quotas count metadata. The first quota at `ClusterVersion.tenants` turns it on for good.
+    var isMetering: Bool
     /// Whether the rules of `ClusterVersion.coordination` are in force. A state that has once followed them always does.
     package var coordinates = false
     /// Whether the rules of `ClusterVersion.lastGoodCopy` are in force. Only a cluster that is below that version turns them off.
@@ -65,6 +67,7 @@ package struct MetadataStateMachine {
             Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.accessState, $0.encode()))
         }
         feed = try FeedState(loading: reader)
+        isMetering = try StoredRecords.read(reader, KeySchema.metering, in: KeySchema.system, UInt64.decode) != nil
         let coordination = try StoredRecords.read(
             reader, KeySchema.coordination, in: KeySchema.system, CoordinationState.decode)
         self.coordination = coordination
@@ -143,7 +146,7 @@ package struct MetadataStateMachine {
                 _ = try countExternalBodies(&writer)
             }
             guard let attempt = operation.cause?.request else { return nil }
-            return try refusal(of: attempt, writer)
+            return try refusal(of: attempt, operation, writer)
         } catch { throw Self.failure(error) }
     }
 
@@ -272,6 +275,7 @@ package struct MetadataStateMachine {
         let writeCountBefore = writer.writeCount
         do throws(ApplyStop) {
             do throws(ApplyStop) {
+                if isMetering { return .success(try performMetered(change, context, &writer, &effects)) }
                 return .success(try perform(change, context, &writer, &effects))
             } catch {
                 guard case .refused(var refusal) = error else { throw error }
@@ -289,7 +293,7 @@ package struct MetadataStateMachine {
         }
     }
 
-    private mutating func perform(
+    mutating func perform(
         _ change: MetadataChange, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
@@ -319,6 +323,7 @@ package struct MetadataStateMachine {
         case .setBucketLock(let request): try setBucketLock(request, context, &writer, &effects)
         case .setObjectLock(let request): try setObjectLock(request, context, &writer)
         case .setQuota(let request): try setQuota(request, &writer, &effects)
+        case .countMetadata(let request): try countMetadata(request, &writer)
         case .expireObjects(let request): try expireObjects(request, context, &writer, &effects)
         case .pauseLifecycle(let request): try pauseLifecycle(request, &writer)
         case .markTime(let request): try markTime(request, &writer)

@@ -3,7 +3,8 @@ import KeyValueStore
 extension StateChecker {
     /// Whether the key is that of a record that `checkControls` looks at.
     static func isControl(_ key: [UInt8]) -> Bool {
-        key == KeySchema.timeMark || key == KeySchema.lifecycleState || key.starts(with: KeySchema.lifecyclePrefix)
+        key == KeySchema.timeMark || key == KeySchema.metering || key == KeySchema.lifecycleState
+            || key.starts(with: KeySchema.lifecyclePrefix)
             || key.starts(with: KeySchema.bucketQuotaPrefix) || key.starts(with: KeySchema.accountQuotaPrefix)
     }
 
@@ -53,5 +54,21 @@ extension StateChecker {
         }
         try expectBuckets(withQuota, behind: KeySchema.bucketQuotaPrefix, what: "limits")
         try expectBuckets(withLifecycle, behind: KeySchema.lifecyclePrefix, what: "lifecycle totals")
+        do throws(MetadataStoreFailure) { try checkAllowances() } catch {
+            guard case .damaged(let damage) = error else { throw error }
+            report.add("system: the quotas' metadata cannot be weighed: \(damage)")
+        }
+    }
+
+    private mutating func checkAllowances() throws(MetadataStoreFailure) {
+        for var census in try MetadataCensus.all(in: reader, counted: true) {
+            while !census.isDone {
+                guard pause() else { throw .store(KeyValueStoreError(.closed, "the check was cancelled")) }
+                try census.step(reader, countMax: 100)
+            }
+            if !census.matchesRecord {
+                report.add("system \(Self.hex(census.quotaKey)): the quota's count of metadata does not match the records")
+            }
+        }
     }
 }

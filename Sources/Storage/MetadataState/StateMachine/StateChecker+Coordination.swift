@@ -8,6 +8,7 @@ struct CountLedger {
         case attachments = "the leases do not match the objects that are attached to them"
         case references = "the counts of external bodies do not match the versions and parts"
         case queues = "the queues do not match the released bodies"
+        case requests = "the accounts' totals do not match the request records"
         case nullVersions = "the null index does not match the versions"
         case liveCopies = "the live copies do not match the references to them"
         case copyQueues = "the queues of reserved and released copies do not match the copies"
@@ -19,7 +20,9 @@ struct CountLedger {
 
     var unbalanced: [Subject] { Subject.allCases.filter { sums[$0, default: 0] != 0 } }
 
-    mutating func found(_ subject: Subject, _ key: [UInt8]) { sums[subject, default: 0] &+= Self.hash(key) }
+    mutating func found(_ subject: Subject, _ key: [UInt8], count: UInt64 = 1) {
+        sums[subject, default: 0] &+= Self.hash(key) &* count
+    }
 
     mutating func stated(_ subject: Subject, _ key: [UInt8], count: UInt64 = 1) {
         sums[subject, default: 0] &-= Self.hash(key) &* count
@@ -52,7 +55,11 @@ extension StateChecker {
         } else if key.starts(with: KeySchema.releasedPrefix) {
             if let body: ReleasedBody = try systemRecord(key) { try checkReleased(key, body) }
         } else if key.starts(with: KeySchema.requestPrefix) {
-            _ = try read(key, in: KeySchema.system, RequestRecord.decode)
+            if let record: RequestRecord = try systemRecord(key), let account = record.account {
+                ledger.found(.requests, KeySchema.requestWeight(of: account), count: record.weight)
+            }
+        } else if key.starts(with: KeySchema.requestWeightPrefix) {
+            if let weight: UInt64 = try systemRecord(key) { ledger.stated(.requests, key, count: weight) }
         } else {
             return false
         }

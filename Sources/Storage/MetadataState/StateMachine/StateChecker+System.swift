@@ -20,7 +20,9 @@ extension StateChecker {
         var cursorCount = 0
         try forEach(in: KeySchema.system, { $0.copy(0..<$0.byteCount) }) {
             (checker, key, value) throws(MetadataStoreFailure) in
-            if key.starts(with: KeySchema.nullIndexPrefix) {
+            if RecordKind(key, in: KeySchema.system) == nil {
+                checker.report.add("system \(Self.hex(key)): its kind is unknown")
+            } else if key.starts(with: KeySchema.nullIndexPrefix) {
                 try checker.checkNullIndex(key)
             } else if key.starts(with: KeySchema.completedPrefix) {
                 try checker.checkCompleted(key)

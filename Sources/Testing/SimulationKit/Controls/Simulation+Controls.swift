@@ -95,9 +95,22 @@ extension Simulation {
         return controls.lateSteps.remove(at: controls.random.next(below: controls.lateSteps.count)).change
     }
 
+    /// The check of each node's state at the end of the run weighs every counted quota again.
+    private func census(on node: SimulatedNode) throws(MetadataReadError) -> CountMetadata? {
+        let snapshot = node.reader.reader
+        do throws(MetadataStoreFailure) {
+            guard var census = try MetadataCensus.all(in: snapshot, counted: false).first else { return nil }
+            while !census.isDone { try census.step(snapshot, countMax: 5) }
+            return census.result
+        } catch { throw .failed(error.metadataError) }
+    }
+
     private func work(_ node: SimulatedNode, _ process: NodeProcess) throws(MetadataReadError) -> MetadataChange? {
         if let step = lateStep() { return step }
         let reader = node.reader
+        if node.version >= .tenants, controls.random.chance(1, in: 4), let result = try census(on: node) {
+            return result.change
+        }
         guard let time = time(on: node), let mark = try reader.timeMark() else { return nil }
         let (passed, day) = (time.earliest, LifecycleDay(milliseconds: controls.oracle.dayMilliseconds))
         if let renewed = mark.renewed(passed: passed, latest: time.latest) {

@@ -94,7 +94,8 @@ extension Simulation {
         after(coordination.random.chance(1, in: 6) ? 0...5 : 50...400) { [self] in
             if coordination.attempts[token] != nil { attempt(RequestAttempt(token, number: request.number + 1), payload, then) }
         }
-        serve(request, payload, on: node) { [self] reply in
+        let charged = RequestAttempt(token, number: request.number, account: node.version >= .tenants ? "tenant" : nil)
+        serve(charged, payload, on: node) { [self] reply in
             guard coordination.attempts[token] == request.number else { return }
             coordination.attempts[token] = nil
             if let reply { try then(reply) } else { try coordination.oracle.settle(token, "is refused") }

@@ -1,0 +1,104 @@
+import KeyValueStore
+
+/// Metadata allowances. The change that fills one succeeds. After it, a change that adds weight is taken back.
+extension MetadataStateMachine {
+    @inline(never)
+    mutating func performMetered(
+        _ change: MetadataChange, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        if needsNoMeter(change) { return try perform(change, context, &writer, &effects) }
+        var keys = try startMeter(in: change.bucket?.name, &writer)
+        defer { writer.meter = nil }
+        if case .createBucket(let request) = change, !request.name.utf8.starts(with: BucketControls.notesPrefix.utf8) {
+            keys = [KeySchema.quota(ofAccount: request.owner.canonicalID)]
+            writer.meter?.quotaKeys[nextBucketID] = keys
+        }
+        var full: [(key: [UInt8], growth: Int)] = []
+        for key in keys {
+            if let record: QuotaRecord = try writer.record(key), record.isAllowanceFull {
+                full.append((key, record.metadata.growth))
+            }
+        }
+        if !full.isEmpty, case .deleteObject(let request) = change, try hidesNothing(request, writer) {
+            return .deleted(DeleteObjectResult(versionID: nil, isDeleteMarker: false))
+        }
+        if full.isEmpty || change.passesFullAllowance {
+            let reply = try perform(change, context, &writer, &effects)
+            try settleMeter(&writer)
+            return reply
+        }
+
+        let (before, savepoint) = ((self, writer, effects), writer.savepoint)
+        let reply = try perform(change, context, &writer, &effects)
+        try settleMeter(&writer)
+        for (key, growth) in full {
+            guard let record: QuotaRecord = try writer.record(key), record.metadata.growth > growth else { continue }
+            writer.rollBack(to: savepoint)
+            (self, writer, effects) = before
+            throw .refused(EngineError.allowanceFull(key))
+        }
+        return reply
+    }
+
+    /// Keeps one account's quota from slowing down the plain writes of the others.
+    private mutating func needsNoMeter(_ change: MetadataChange) -> Bool {
+        guard case .putObject(let request) = change else { return false }
+        if case .external = request.body { return false }
+        return bucketCache.withRecord(request.bucket.name) { $0.controls.isUnderQuota } == false
+    }
+
+    /// Whether the deletion would only add a marker. There is no end to those, so a full allowance leaves them out.
+    private mutating func hidesNothing(_ request: DeleteObject, _ writer: DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> Bool
+    {
+        guard request.versionID == nil else { return false }
+        let bucket = try bucket(request.bucket, writer)
+        let state = try keyState(bucket, request.key, writer)
+        guard state.object == nil, request.conditions.refusal(state.newest) == nil else { return false }
+        if bucket.versioning == .enabled { return true }
+        return try nullVersion(state, writer) == nil
+    }
+
+    /// - Parameter name: nil if the change names no bucket. `charge` then tells the meter of those that it touches.
+    /// - Returns: the keys of the bucket's quotas.
+    @discardableResult
+    mutating func startMeter(in name: String?, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> [[UInt8]]
+    {
+        guard isMetering else { return [] }
+        let meter = Meter()
+        writer.meter = meter
+        guard let name, let record = try loadBucket(name, writer)?.record else { return [] }
+        let keys = record.controls.quotas(of: record.id, owner: record.owner.canonicalID).map { $0.key }
+        meter.quotaKeys[record.id] = keys
+        meter.weighsOnlyQueues = keys.isEmpty
+        return keys
+    }
+
+    func settleMeter(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
+        for (key, growth) in try writer.finishMeter().sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            try writer.update(key) { (record: inout QuotaRecord?) in record?.metadata.growth &+= growth }
+        }
+    }
+
+    mutating func countMetadata(_ request: CountMetadata, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> MetadataReply
+    {
+        guard RecordKind(request.quotaKey, in: KeySchema.system) == .quota,
+            var record: QuotaRecord = try writer.record(request.quotaKey), record.metadata.epoch == request.epoch,
+            record.metadata.inherited == nil
+        else { return .done }
+        if request.epoch == 0 {
+            let milliseconds = entry.milliseconds
+            guard let epoch = coordination?.nextRevision(at: milliseconds) else { return .done }
+            record.metadata.epoch = epoch
+            try writer.update(KeySchema.metering) { $0 = UInt64(1) }
+            isMetering = true
+        } else {
+            record.metadata.inherited = request.inherited
+        }
+        try writer.update(request.quotaKey) { $0 = record }
+        return .done
+    }
+}
