@@ -20,6 +20,10 @@ package enum AccessLimits {
     package static let changeCountMax = 256
     /// Of all keys and values together.
     package static let byteCountMax = 128 << 20
+    /// For a change that names its owner. Its proposer keeps to `byteCountMax`, except to take a right away.
+    package static let byteCountCeiling = 4 * byteCountMax
+    /// What a record costs in memory besides its key and value.
+    package static let overheadByteCount = 128
 }
 
 /// All access records of one state.
@@ -30,8 +34,12 @@ package struct AccessRecords: Sendable {
     private static let partCount = 256
 
     /// Where in the log they were changed last; nil: never.
-    package private(set) var version: CommitPosition?
-    private var parts: [[String: [UInt8]]] = []
+    package var version: CommitPosition? { versions?.latest }
+    package private(set) var versions: AccessVersions?
+    /// By the account that their keys begin with, so that listing an account's records does not visit the others.
+    private var parts: [AccessOwner: [[String: [UInt8]]]] = [:]
+    /// The keys, values and overhead of each account's records.
+    package private(set) var usage: [AccessOwner: Int] = [:]
     /// Of all keys and values.
     package private(set) var byteCount = 0
     /// States that grew out of each other have the same. A position in the log names the same thing within them only: a restored
@@ -41,26 +49,33 @@ package struct AccessRecords: Sendable {
     package init() {}
 
     package subscript(key: String) -> [UInt8]? {
-        parts.isEmpty ? nil : parts[Self.part(of: key)][key]
+        parts[AccessOwner(key)]?[Self.part(of: key)][key]
     }
 
     /// In no particular order.
+    /// - Parameter prefix: finds an account's records only if it has the whole number.
     package func forEach(withPrefix prefix: String, _ body: (_ key: String, _ value: [UInt8]) -> Void) {
-        for part in parts {
+        for part in parts[AccessOwner(prefix)] ?? [] {
             for (key, value) in part where key.utf8.starts(with: prefix.utf8) { body(key, value) }
         }
     }
 
     package mutating func apply(_ update: AccessUpdate) {
-        version = update.version
-        if parts.isEmpty { parts = Array(repeating: [:], count: Self.partCount) }
+        versions = update.versions
         for change in update.changes {
+            count(change.key, self[change.key], times: -1)
+            count(change.key, change.value, times: 1)
             let part = Self.part(of: change.key)
-            let keyByteCount = change.key.utf8.count
-            if let old = parts[part][change.key] { byteCount -= keyByteCount + old.count }
-            if let value = change.value { byteCount += keyByteCount + value.count }
-            parts[part][change.key] = change.value
+            parts[AccessOwner(change.key), default: Array(repeating: [:], count: Self.partCount)][part][change.key] =
+                change.value
         }
+    }
+
+    private mutating func count(_ key: String, _ value: [UInt8]?, times sign: Int) {
+        guard let value else { return }
+        let size = key.utf8.count + value.count
+        byteCount += sign * size
+        usage[AccessOwner(key: key, value: value), default: 0] += sign * (size + AccessLimits.overheadByteCount)
     }
 
     private static func part(of key: String) -> Int { key.hashValue & (partCount - 1) }
@@ -68,11 +83,11 @@ package struct AccessRecords: Sendable {
 
 /// What a batch did to the access records, for those who keep them in memory.
 package struct AccessUpdate: Hashable, Sendable {
-    package var version: CommitPosition
+    package var versions: AccessVersions
     package var changes: [AccessChange]
 
-    package init(version: CommitPosition, changes: [AccessChange]) {
-        self.version = version
+    package init(versions: AccessVersions, changes: [AccessChange]) {
+        self.versions = versions
         self.changes = changes
     }
 }

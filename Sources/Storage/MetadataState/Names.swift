@@ -73,6 +73,11 @@ package struct BucketReference: Hashable, Sendable {
     /// The version of the access records by which the caller was admitted: they must have the same one, otherwise `.accessChanged`. `nil`: no
     /// check.
     package var access: CommitPosition?
+    /// After `.accessChanged` a single change's stored body stays with its proposer, who must name it again or discard it.
+    /// Needs `StoredFeature.accessScopes`.
+    package var keepsBody = false
+    /// Whose records `access` is the version of. Anything but `.all` needs `StoredFeature.accessScopes`.
+    package var scope = AccessScope.all
     /// What the change feed says of a change in the bucket. `nil`: its owner made it. It travels as the operation's (`MetadataOperation.cause`).
     package var cause: ChangeCause?
 

@@ -8,6 +8,8 @@ package enum StoredFeature: Sendable {
     case controls
     /// Revisions, leases, the queue of released external bodies, and request ids.
     case coordination
+    /// Versions of each account's access records, and bodies that outlive an outdated decision.
+    case accessScopes
     /// Bodies in outside stores, placement, and lifecycle transitions.
     case outsideStores
     /// The stamps of outside stores, notes of their claims, and confirmations of large deletions.
@@ -25,6 +27,7 @@ package enum StoredFeature: Sendable {
         case .widerPolicies: .widerPolicies
         case .controls: .controls
         case .coordination: .coordination
+        case .accessScopes: .tenants
         case .outsideStores: .outsideStores
         case .storeEvidence: .lastGoodCopy
         case .allowances: .tenants

@@ -21,7 +21,9 @@ extension CoordinatedEngine {
             submit(payload, consistency: consistency) { [self] result in
                 // The body of a refused change is among the effects of its application. With an unknown outcome the record may
                 // turn up at the next start, which sweeps the body if it does not.
-                guard case .failure(let error) = result, !error.isOutcomeUnknown else { return completion(result) }
+                guard case .failure(let error) = result, !error.isOutcomeUnknown, !change.keepsBody(after: error) else {
+                    return completion(result)
+                }
                 Task {
                     await discardBody(body)
                     completion(result)

@@ -212,7 +212,9 @@ package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
                 }
             }
         } catch {
-            for change in changes { if let body = change.storedBody { await base.discardBody(body) } }
+            for change in changes where !change.keepsBody(after: error) {
+                if let body = change.storedBody { await base.discardBody(body) }
+            }
             throw error
         }
     }

@@ -113,19 +113,27 @@ struct OperationDecoder: ~Escapable {
     // MARK: What requests are made of
 
     mutating func readBucket() throws(DecodingError) -> BucketReference {
-        let name = try readText()
+        var bucket = BucketReference(name: try readText(), requiredOwner: nil)
         var kind = try readUInt8()
-        var access: CommitPosition?
-        if kind == 3 {
-            access = try readPosition()
+        if kind == 5 {
+            bucket.keepsBody = true
+            kind = try readUInt8()
+        }
+        if kind == 3 || kind == 4 {
+            bucket.access = try readPosition()
+            if kind == 4 {
+                bucket.scope = AccessScope(rawValue: try readUInt64())
+                guard bucket.scope != .all else { throw DecodingError("a scope names no account") }
+            }
             kind = try readUInt8()
         }
         switch kind {
-        case 0: return BucketReference(name: name, requiredOwner: nil, access: access)
-        case 1: return BucketReference(name: name, requiredOwner: try readText(), access: access)
-        case 2: return BucketReference(name: name, documents: try readPosition(), access: access)
+        case 0: break
+        case 1: bucket.requiredOwner = try readText()
+        case 2: bucket.documents = try readPosition()
         default: throw DecodingError("a caller's right is of an unknown kind")
         }
+        return bucket
     }
 
     mutating func readRecord<Record: FieldRecord>() throws(DecodingError) -> Record {

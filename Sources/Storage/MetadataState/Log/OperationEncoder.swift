@@ -136,9 +136,11 @@ struct OperationEncoder: RequestVisitor {
 
     mutating func write(_ bucket: BucketReference) {
         write(bucket.name)
+        if bucket.keepsBody { bytes.append(5) }
         if let access = bucket.access {
-            bytes.append(3)
+            bytes.append(bucket.scope == .all ? 3 : 4)
             write(access)
+            if bucket.scope != .all { writeInteger(bucket.scope.rawValue) }
         }
         guard let documents = bucket.documents else { return write(bucket.requiredOwner) }
         bytes.append(2)

@@ -4,8 +4,11 @@ package struct ChangeAccess: Hashable, Sendable {
     package var expected: CommitPosition?
     /// At most `AccessLimits.changeCountMax`, each of another record.
     package var changes: [AccessChange]
+    /// If set, `expected` is the version of this account's scope, and other accounts' records cannot be changed.
+    package var owner: AccessOwner?
 
-    package init(expected: CommitPosition?, changes: [AccessChange]) {
+    package init(expected: CommitPosition?, changes: [AccessChange], owner: AccessOwner? = nil) {
+        self.owner = owner
         self.expected = expected
         self.changes = changes
     }
@@ -19,11 +22,15 @@ extension ChangeAccess: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         let byteCount = changes.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.count ?? 0) }
-        return OperationTraits(.changeAccess, needs: .accessRecords, body: nil, extraByteCount: byteCount)
+        return OperationTraits(
+            .changeAccess, needs: owner == nil ? .accessRecords : .tenants, body: nil, extraByteCount: byteCount)
     }
 
     func encode(to encoder: inout OperationEncoder) {
-        encoder.write(expected)
+        let flags: UInt8 = (expected == nil ? 0 : 1) | (owner == nil ? 0 : 2)
+        encoder.writeInteger(flags)
+        if let expected { encoder.write(expected) }
+        if let owner { encoder.writeInteger(owner.rawValue) }
         encoder.writeInteger(UInt32(changes.count))
         for change in changes {
             encoder.write(change.key)
@@ -33,7 +40,11 @@ extension ChangeAccess: LoggedRequest {
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
-        self.init(expected: try decoder.readOptionalPosition(), changes: [])
+        let flags = try decoder.readUInt8()
+        guard flags < 4 else { throw DecodingError("a change of access records has unknown flags") }
+        self.init(expected: nil, changes: [])
+        if flags & 1 != 0 { expected = try decoder.readPosition() }
+        if flags & 2 != 0 { owner = AccessOwner(rawValue: try decoder.readUInt64()) }
         for _ in 0..<(try decoder.readCount(elementByteCountMin: 5)) {
             try changes.append(AccessChange(key: decoder.readText(), value: decoder.readPresence() ? decoder.readBytes() : nil))
         }

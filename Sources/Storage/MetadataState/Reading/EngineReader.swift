@@ -13,7 +13,8 @@ package struct EngineReader {
 
     /// - Throws: `.noSuchBucket`, `.accessDenied`, `.accessChanged`.
     package func bucket(_ reference: BucketReference) throws(MetadataReadError) -> BucketRecord {
-        try view.buckets.bucket(reference, access: view.access.version, metadata)
+        let version = reference.access == nil ? nil : view.access.versions?[reference.scope]
+        return try view.buckets.bucket(reference, access: version, metadata)
     }
 
     package func bucket(named name: String) throws(MetadataReadError) -> BucketRecord? {

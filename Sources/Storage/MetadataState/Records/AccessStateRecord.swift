@@ -2,21 +2,32 @@
 package struct AccessStateRecord: Hashable, Sendable {
     package static let layoutVersion: UInt8 = 1
 
-    /// Where in the log they were changed last.
-    package var version: CommitPosition
+    package var versions: AccessVersions
     /// Of all their keys and values.
     package var byteCount: UInt64
 
+    /// Where in the log they were changed last.
+    package var version: CommitPosition { versions.latest }
+
     package init(version: CommitPosition, byteCount: UInt64) {
-        self.version = version
+        versions = AccessVersions(version)
         self.byteCount = byteCount
     }
 
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = [Self.layoutVersion]
-        bytes.appendLittleEndian(version.index)
-        bytes.appendLittleEndian(version.offset)
+        func append(_ position: CommitPosition) {
+            bytes.appendLittleEndian(position.index)
+            bytes.appendLittleEndian(position.offset)
+        }
+        append(version)
         bytes.appendLittleEndian(byteCount)
+        if versions.accounts.isEmpty { return bytes }
+        append(versions.shared)
+        for (tag, position) in versions.accounts.sorted(by: { $0.key < $1.key }) {
+            bytes.appendLittleEndian(tag)
+            append(position)
+        }
         return bytes
     }
 
@@ -24,8 +35,17 @@ package struct AccessStateRecord: Hashable, Sendable {
         var reader = RecordReader("AccessStateRecord")
         try reader.readLayoutVersion(layoutVersion, bytes)
         let version = CommitPosition(index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes))
-        let record = AccessStateRecord(version: version, byteCount: try reader.readUInt64(bytes))
-        try reader.expectEnd(bytes)
+        var record = AccessStateRecord(version: version, byteCount: try reader.readUInt64(bytes))
+        if reader.offset == bytes.byteCount { return record }
+        record.versions.shared = CommitPosition(index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes))
+        var previous: UInt32 = 0
+        repeat {
+            let tag = try reader.readUInt32(bytes)
+            guard tag > previous else { throw RecordDamage("AccessStateRecord", "its accounts are out of order") }
+            record.versions.accounts[tag] = CommitPosition(
+                index: try reader.readUInt64(bytes), offset: try reader.readUInt32(bytes))
+            previous = tag
+        } while reader.offset < bytes.byteCount
         return record
     }
 }

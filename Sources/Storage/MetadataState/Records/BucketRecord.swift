@@ -121,7 +121,7 @@ package struct VersioningStart: Hashable, Sendable {
 
 extension BucketReference {
     /// Why the operation may not touch the bucket that has this record.
-    /// - Parameter version: of the access records in the same state.
+    /// - Parameter version: of the access records of `scope` in the same state.
     package func refusal(_ record: BucketRecord, access version: CommitPosition?) -> EngineError? {
         if let access, access != version { return .accessChanged }
         if let documents { return documents == record.documents ? nil : .accessChanged }
@@ -129,4 +129,9 @@ extension BucketReference {
         if record.documents != nil { return .accessChanged }
         return requiredOwner == record.owner.canonicalID ? nil : EngineError(.accessDenied)
     }
+}
+
+extension MetadataChange {
+    /// Whether its stored body must survive this failure.
+    package func keepsBody(after error: EngineError) -> Bool { error.code == .accessChanged && bucket?.keepsBody == true }
 }

@@ -83,12 +83,12 @@ extension MetadataReader {
         keepingKeysOf running: AccessRecords?
     ) throws(MetadataReadError) -> (records: AccessRecords, added: [AccessChange]) {
         var records = try AccessRecords(self)
-        guard let running, let version = running.version else { return (records, []) }
+        guard let running, let versions = running.versions else { return (records, []) }
         let added: [AccessChange] = running.sealedKeys.subtracting(records.sealedKeys).map { value in
             let name = RecordHash.contribution(KeySchema.system, KeySchema.accessState, value).low.hexadecimal
             return AccessChange(key: AccessRecords.retiredKeyPrefix + name, value: value)
         }
-        records.apply(AccessUpdate(version: version, changes: added))
+        records.apply(AccessUpdate(versions: versions, changes: added))
         return (records, added)
     }
 }

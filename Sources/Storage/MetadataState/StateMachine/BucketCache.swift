@@ -32,6 +32,8 @@ struct BucketCache {
     private var recent: [String: BucketEntry] = [:]
     /// The others, and outdated ones of `recent`.
     private var older: [String: BucketEntry] = [:]
+    /// The names in `older`, oldest first; a bucket that went may still be named.
+    private var olderNames: ArraySlice<String> = []
     /// Buckets with counters to be written, in the order of their first change; a bucket that went may still be named.
     private var dirtyNames: [String] = []
 
@@ -90,9 +92,10 @@ struct BucketCache {
             }
         }
         guard recent.count > Self.recentCountMax else { return }
+        olderNames += recent.keys.filter { older[$0] == nil }.sorted()
         older.merge(recent) { _, newer in newer }
         recent = [:]
-        if older.count > Self.bucketCountMax { older = [:] }
+        while olderNames.count > Self.bucketCountMax { older[olderNames.removeFirst()] = nil }
     }
 }
 

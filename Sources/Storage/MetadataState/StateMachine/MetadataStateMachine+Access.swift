@@ -6,10 +6,12 @@ extension MetadataStateMachine {
         _ request: ChangeAccess, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
-        guard request.expected == access?.record.version else { throw .refused(EngineError.accessChanged) }
+        let scope = request.owner.map { AccessScope($0) } ?? .all
+        guard request.expected == access?.record.versions[scope] else { throw .refused(EngineError.accessChanged) }
         guard request.changes.count <= AccessLimits.changeCountMax,
             Set(request.changes.map(\.key)).count == request.changes.count
         else { throw .refused(.invalidArgument, "too many changes, or two of the same record") }
+        var concerned = request.owner ?? .cluster
         var old: [StateDigest?] = []
         var byteCount = access?.record.byteCount ?? 0
         for change in request.changes {
@@ -18,11 +20,18 @@ extension MetadataStateMachine {
                 change.value?.count ?? 0 <= AccessLimits.valueByteCountMax
             else { throw .refused(.invalidArgument, "an access record is too long") }
             let stored = try writer.read(KeySchema.access(change.key), in: KeySchema.system, AccessRecord.decode)
+            for case let value? in [stored?.record, change.value] where request.owner != nil {
+                let owner = AccessOwner(key: change.key, value: value)
+                // Another account may have taken the id of an access key meanwhile.
+                guard owner == request.owner || owner == .cluster else { throw .refused(EngineError.accessChanged) }
+                if owner == .cluster { concerned = .cluster }
+            }
             if let stored { byteCount -= UInt64(keyByteCount + stored.record.count) }
             if let value = change.value { byteCount += UInt64(keyByteCount + value.count) }
             old.append(stored?.contribution)
         }
-        guard byteCount <= AccessLimits.byteCountMax || byteCount <= access?.record.byteCount ?? 0 else {
+        let byteCountMax = request.owner == nil ? AccessLimits.byteCountMax : AccessLimits.byteCountCeiling
+        guard byteCount <= byteCountMax || byteCount <= access?.record.byteCount ?? 0 else {
             throw .refused(.limitExceeded, "there are too many users, keys and policies")
         }
 
@@ -34,12 +43,13 @@ extension MetadataStateMachine {
                 writer.delete(key, in: KeySchema.system, removing: old)
             }
         }
-        let record = AccessStateRecord(version: context.position, byteCount: byteCount)
+        var record = AccessStateRecord(version: context.position, byteCount: byteCount)
+        if let before = access?.record.versions { record.versions = before.changed(by: concerned, at: context.position) }
         let contribution = writer.put(
             record.encode(), for: KeySchema.accessState, in: KeySchema.system, replacing: access?.contribution)
         access = Stored(record: record, contribution: contribution)
         effects.changedAccess = AccessUpdate(
-            version: record.version, changes: (effects.changedAccess?.changes ?? []) + request.changes)
+            versions: record.versions, changes: (effects.changedAccess?.changes ?? []) + request.changes)
         return .done
     }
 }
@@ -58,6 +68,6 @@ extension AccessRecords {
             changes.append(AccessChange(key: key, value: try cursor.decodeValue(AccessRecord.decode)))
             try cursor.step()
         }
-        apply(AccessUpdate(version: state.version, changes: changes))
+        apply(AccessUpdate(versions: state.versions, changes: changes))
     }
 }

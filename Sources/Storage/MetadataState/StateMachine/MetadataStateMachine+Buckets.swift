@@ -22,7 +22,7 @@ extension MetadataStateMachine {
     mutating func bucket(
         _ reference: BucketReference, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketView {
-        let version = access?.record.version
+        let version = reference.access == nil ? nil : access?.record.versions[reference.scope]
         func view(of record: borrowing BucketRecord) -> Result<BucketView, EngineError> {
             if let refusal = reference.refusal(record, access: version) { return .failure(refusal) }
             return .success(

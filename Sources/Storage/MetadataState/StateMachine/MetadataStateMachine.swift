@@ -282,7 +282,7 @@ package struct MetadataStateMachine {
                 // A refusal is replicated state, which must be the same on members of an earlier release.
                 if case nil = coordination { refusal.revision = nil }
                 precondition(writer.writeCount == writeCountBefore, "a refusal is decided before the first write")
-                try releaseBody(namedBy: change, &writer, &effects)
+                if !change.keepsBody(after: refusal) { try releaseBody(namedBy: change, &writer, &effects) }
                 return .failure(refusal)
             }
         } catch {
