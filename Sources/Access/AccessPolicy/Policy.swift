@@ -17,11 +17,14 @@ package final class Policy: Sendable {
     /// What administrators know it by: `why` of a decision quotes it.
     package let name: String
     package let kind: Kind
+    /// Of its text.
+    package let byteCount: Int
     let statements: [Statement]
     /// It has the field `ID`, which is how MinIO spells `Id`.
     let hasMinIOID: Bool
 
-    private init(name: String, kind: Kind, statements: [Statement], hasMinIOID: Bool) {
+    private init(name: String, kind: Kind, statements: [Statement], hasMinIOID: Bool, byteCount: Int) {
+        self.byteCount = byteCount
         self.hasMinIOID = hasMinIOID
         self.name = name
         self.kind = kind
@@ -61,7 +64,9 @@ package final class Policy: Sendable {
                 statements.append(statement)
             } catch { throw error.within("Statement \(statements.count + 1)") }
         }
-        self.init(name: name, kind: kind, statements: statements, hasMinIOID: members.contains { $0.key == "ID" })
+        self.init(
+            name: name, kind: kind, statements: statements, hasMinIOID: members.contains { $0.key == "ID" },
+            byteCount: json.count)
     }
 
     private static func read(_ json: [UInt8]) throws(MalformedPolicy) -> JSONValue {
@@ -76,6 +81,9 @@ package final class Policy: Sendable {
 }
 
 extension Policy {
+    /// An estimate for the densest text.
+    package var memoryByteCount: Int { 256 + 10 * byteCount }
+
     /// Accounts, and ARNs of users, roles and sessions, that statements name as principals. Each must exist when the policy is
     /// put.
     package var namedPrincipals: Set<String> {
@@ -101,7 +109,7 @@ extension Policy {
                 var statement = statement
                 statement.principals?.replaceARNs(by: idsByName)
                 return statement
-            }, hasMinIOID: hasMinIOID)
+            }, hasMinIOID: hasMinIOID, byteCount: byteCount)
     }
 
     /// S3's meaning of "public": some statement allows something to whoever comes. Of use for a bucket's policy.

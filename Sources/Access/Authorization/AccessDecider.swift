@@ -1,7 +1,6 @@
 package import AccessPolicy
 package import Engines
 package import MetadataState
-import Synchronization
 
 /// Decides who may do what in a bucket, by the newest state that this node has.
 ///
@@ -13,6 +12,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package let credentials: S3CredentialStore
     private let region: String
     private let documents = DocumentCache()
+    private let workers = AccountWorkers()
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
     package init(engine: Engine, credentials: S3CredentialStore, region: String) {
@@ -31,23 +31,44 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         var own: BucketRight? { isRoot ? BucketRight(bucketOwner: request.identity.owner) : nil }
         if request.bucket.isEmpty || request.operation == .createBucket { return own }
         guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
-        guard let rules = bucket.documents.map({ documents[$0, engine.stateID] }) ?? BucketRules(region: region) else {
+        let held = bucket.documents.flatMap { documents[$0, engine.stateID]?.held }
+        if bucket.documents != nil, held == nil { return nil }
+        var version = request.identity.recorded?.version
+        if let owner = blockingAccount(for: request, bucket, held) {
+            let versions = engine.accessRecords.versions
+            // A later change by the owner would hide that the caller is outdated.
+            if let caller = request.identity.recorded, versions?[caller.scope] != caller.version { return nil }
+            version = versions?[scope(of: request, including: owner)]
+        }
+        return right(of: request, to: bucket, by: held, access: version)
+    }
+
+    /// The bucket's owner, if that is another account and its public access block, an access record too, could matter.
+    private func blockingAccount(for request: ClientRequest, _ bucket: BucketInfo, _ held: HeldRules?) -> AccessOwner? {
+        guard let held, held.rules.mayAdmitEveryone, request.identity.owner.canonicalID != bucket.owner.canonicalID else {
             return nil
         }
-        // The public access block of the owner's account is an access record, too.
-        let isBlockable = rules.mayAdmitEveryone && request.identity.owner.canonicalID != bucket.owner.canonicalID
-        let access = request.identity.recorded?.version ?? (isBlockable ? engine.accessRecords.version : nil)
-        return right(of: request, to: bucket, by: rules, access: access)
+        return held.rules.ownerAccount.map { AccessOwner($0) }
+    }
+
+    private func scope(of request: ClientRequest, including owner: AccessOwner? = nil) -> AccessScope {
+        guard engine.canStore(.accessScopes) else { return .all }
+        guard let scope = request.identity.recorded?.scope else { return AccessScope(owner ?? .cluster) }
+        return owner.map { scope.including($0) } ?? scope
     }
 
     /// Nil: there is none.
-    /// - Parameter rules: without the block of the owner's account.
     private func right(
-        of request: ClientRequest, to bucket: BucketInfo, by rules: BucketRules, access: CommitPosition? = nil
+        of request: ClientRequest, to bucket: BucketInfo, by held: HeldRules?, access: CommitPosition? = nil
     ) -> BucketRight? {
+        let rules = withAccountBlock(held?.rules ?? BucketRules(region: region), of: bucket.owner)
         var right = BucketRight(
             documents: bucket.documents, access: access, bucketOwner: bucket.owner, ownership: rules.ownership)
-        let rules = withAccountBlock(rules, of: bucket.owner)
+        right.held = held
+        // The block also refuses public lists that the owner's own root user writes.
+        let owner =
+            request.opensToOthers ? rules.ownerAccount.map { AccessOwner($0) } : blockingAccount(for: request, bucket, held)
+        right.scope = scope(of: request, including: owner)
         right.refusesPublicACLs = rules.publicAccessBlock.contains(.blockPublicACLs)
         switch rules.decide(request, to: bucket.name, of: bucket.owner) {
         case .refused: return nil
@@ -65,13 +86,12 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package func right(of request: ClientRequest) async throws(S3Error) -> BucketRight {
         if request.bucket.isEmpty || request.operation == .createBucket { return try await rightToService(of: request) }
         try BucketName.validate(request.bucket)
-        let bucket = try await request.answering { () async throws(EngineError) in
-            try await engine.getBucket(BucketReference(name: request.bucket, requiredOwner: nil), read: .linearizable)
+        let (bucket, compiled) = try await request.answering { () async throws(EngineError) in
+            try await lookUp(request.bucket, read: .linearizable)
         }
         try Self.check(bucket.owner, expectedBy: request)
         if bucket.documents == nil, bucket.owner.canonicalID != request.identity.owner.canonicalID { throw .accessDenied() }
-        let rules = try await request.answering { () async throws(EngineError) in try await self.rules(of: bucket) }
-        guard let right = right(of: try renewed(request), to: bucket, by: rules) else { throw .accessDenied() }
+        guard let right = right(of: try renewed(request), to: bucket, by: compiled?.held) else { throw .accessDenied() }
         return right
     }
 
@@ -82,7 +102,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     /// - Throws: `AccessDenied`.
     package func check(_ object: ObjectInfo, for request: ClientRequest, newTags: [ResourceTag]? = nil) throws(S3Error) {
         guard let right = request.right, right.dependsOnObject else { return }
-        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        let rules = self.rules(of: right)
         let found = FoundObject(info: object, newTags: newTags)
         guard rules.decide(request, to: request.bucket, of: right.bucketOwner, object: found) == .admitted else {
             throw .accessDenied()
@@ -95,7 +115,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         var request = request
         request.describe(protection)
         guard let right = request.right, right.dependsOnObject else { return request }
-        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        let rules = self.rules(of: right)
         guard rules.admits(request, to: request.bucket, of: right.bucketOwner) else { throw .accessDenied() }
         return request
     }
@@ -103,24 +123,25 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     /// Whether the caller of an admitted request also has this action on the request's key.
     package func allows(_ action: Action, on object: ObjectInfo? = nil, by request: ClientRequest) throws(S3Error) -> Bool {
         guard let right = request.right, request.isDecidedByPolicies else { return true }
-        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        let rules = self.rules(of: right)
         let found = object.map { FoundObject(info: $0) }
         return rules.decide(
             try renewed(request), .object(action), key: request.key, in: request.bucket, of: right.bucketOwner, object: found)
             == .admitted
     }
 
-    /// From the documents that admitted the caller. Nil: the bucket has none, or others have taken their place in memory.
+    /// From the documents that admitted the caller. Nil: the bucket has none. Lifecycle rules are missing once they
+    /// have left the cache.
     package func settings(for request: borrowing ClientRequest) -> BucketSettings? {
         guard let position = request.right?.documents else { return nil }
-        return documents.settings(position, engine.stateID)
+        return documents[position, engine.stateID]?.rules.settings ?? request.right?.held?.rules.settings
     }
 
     /// Whether the caller of a request that was admitted for something else has `s3:GetObjectTagging` for a key of the same bucket.
     /// - Parameter object: nil: it is not known. Where it would have the last word, only the root user of the bucket's owner may.
     package func mayReadTags(of key: [UInt8], _ object: ObjectInfo?, by request: ClientRequest) throws(S3Error) -> Bool {
         guard let right = request.right, request.isDecidedByPolicies else { return true }
-        guard let rules = rulesAtHand(of: right) else { throw .accessChanged }
+        let rules = self.rules(of: right)
         var tagging = request
         (tagging.operation, tagging.key) = (.getObjectTagging, key)
         switch rules.decide(tagging, to: request.bucket, of: right.bucketOwner, object: object.map { FoundObject(info: $0) }) {
@@ -131,10 +152,27 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
     }
 
-    /// What admitted the caller, with the block of the owner's account. Nil: others have taken its place in memory.
-    package func rulesAtHand(of right: BucketRight) -> BucketRules? {
-        (right.documents.map { documents[$0, engine.stateID] } ?? BucketRules(region: region)).map {
-            withAccountBlock($0, of: right.bucketOwner)
+    /// What admitted the caller, with the block of the owner's account.
+    package func rules(of right: BucketRight) -> BucketRules {
+        precondition(right.documents == nil || right.held != nil, "a right by documents comes from a decision")
+        return withAccountBlock(right.held?.rules ?? BucketRules(region: region), of: right.bucketOwner)
+    }
+
+    /// Makes many decisions for a request away from the event loops, where only its own account has to wait for them.
+    package func deciding<Value: Sendable>(
+        for request: ClientRequest, _ work: @escaping @Sendable () throws(S3Error) -> Value
+    ) async throws(S3Error) -> Value {
+        try await workers[(request.identity.isAnonymous ? request.bucketOwner : request.identity.owner).canonicalID].run(work)
+    }
+
+    /// Whether the access records that these admitted requests rest on are still the same on this node.
+    /// - Parameter versions: from before their decisions.
+    package func areUnchanged(since versions: AccessVersions?, for requests: some Sequence<ClientRequest>) -> Bool {
+        let now = engine.accessRecords.versions
+        if now?.latest == versions?.latest { return true }
+        return requests.allSatisfy { request in
+            let scope = request.right?.scope ?? .all
+            return now?[scope] == versions?[scope]
         }
     }
 
@@ -167,17 +205,23 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         return try await body(subject)
     }
 
-    private static var repetitionCountMax: Int { 64 }
+    package static var repetitionCountMax: Int { 64 }
 
     /// By the newest state. The operation finds out whether that has changed since.
     package func decidedAgain(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
         try await engine.awaitNewest()
         // First the version, then the decision: if the operation finds that version, nothing has changed since.
-        let version = engine.accessRecords.version
+        let versions = engine.accessRecords.versions
         // What the operation decides itself, it decides by the same policies.
         var request = try renewed(request)
         var right = try await right(of: request)
-        if request.identity.recorded != nil || right.documents != nil { right.access = version }
+        if let earlier = request.right {
+            let isOvertaken = earlier.access != nil && earlier.access != versions?[earlier.scope]
+            right.overtakenCount = earlier.overtakenCount + (isOvertaken ? 1 : 0)
+        }
+        if !right.isSettled, request.identity.recorded != nil || right.documents != nil {
+            right.access = versions?[right.scope]
+        }
         request.admit(right)
         return request
     }
@@ -185,12 +229,13 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     /// The right to list the account's buckets, to make one, and to the account's public access block.
     private func rightToService(of request: ClientRequest) async throws(S3Error) -> BucketRight {
         let owner = request.identity.owner
-        if request.identity.isRoot { return BucketRight(bucketOwner: owner) }
+        var right = BucketRight(bucketOwner: owner)
+        right.scope = scope(of: request)
+        if request.identity.isRoot { return right }
         try await engine.awaitNewest()
         let name = request.bucket.isEmpty ? "*" : request.bucket
         let admission = BucketRules(region: region).decide(try renewed(request), to: name, of: owner)
         guard admission == .admitted || admission == .dependsOnObject && request.takesBucketTags else { throw .accessDenied() }
-        var right = BucketRight(bucketOwner: owner)
         right.dependsOnObject = admission == .dependsOnObject
         return right
     }
@@ -241,7 +286,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     private func mayKnowRevision(_ request: ClientRequest) -> Bool {
         guard let right = request.right, request.isDecidedByPolicies else { return true }
-        guard let rules = rulesAtHand(of: right) else { return false }
+        let rules = self.rules(of: right)
         // A check that names a version fails on the latest one.
         let isVersion = request.operation == .deleteObject && request.versionText != nil
         var reading = request
@@ -256,9 +301,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let isAbsence =
             ["NoSuchKey", "NoSuchVersion"].contains(error.code)
             || error.headers.contains { $0.name == "x-amz-delete-marker" }
-        guard isAbsence, let right = request.right, request.isDecidedByPolicies,
-            let rules = rulesAtHand(of: right)
-        else { return error }
+        guard isAbsence, let right = request.right, request.isDecidedByPolicies else { return error }
+        let rules = self.rules(of: right)
         func mayList(prefix: String?) -> Bool {
             rules.admits(request.listing(.listObjects, prefix: prefix), .listBucket, in: request.bucket, of: right.bucketOwner)
         }
@@ -276,39 +320,24 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     /// What the documents say that the bucket had in that state, without the block of the owner's account.
     /// - Throws: `.accessChanged` where it has others by now.
     package func rules(of bucket: BucketInfo) async throws(EngineError) -> BucketRules {
-        guard let position = bucket.documents else { return BucketRules(region: region) }
-        // Before the documents are read: of a state that comes in between nothing is kept under this number that could be found again.
-        let stateID = engine.stateID
-        if let rules = documents[position, stateID] { return rules }
-        let stored = try await engine.getBucketDocuments(
-            BucketReference(name: bucket.name, documents: position), read: .eventual)
-        let rules = try BucketRules(stored, of: bucket, region: region)
-        documents[position, stateID] = rules
-        return rules
-    }
-}
-
-/// Documents of buckets, ready to be asked. They are found by where in the log they were written: what is there never changes in one state.
-private final class DocumentCache: Sendable {
-    private static let countMax = 1024
-    private static let settingsByteCountMax = 64 << 20
-    private let entries = Mutex<(stateID: UInt64, rules: [CommitPosition: BucketRules])>((0, [:]))
-
-    func settings(_ position: CommitPosition, _ stateID: UInt64) -> BucketSettings? {
-        entries.withLock { $0.stateID == stateID ? $0.rules[position]?.settings : nil }
+        try await documents.load(bucket, from: engine, region: region)?.rules ?? BucketRules(region: region)
     }
 
-    /// - Parameter stateID: `ObjectEngine.stateID`.
-    subscript(position: CommitPosition, stateID: UInt64) -> BucketRules? {
-        get { entries.withLock { $0.stateID == stateID ? $0.rules[position] : nil } }
-        set {
-            entries.withLock { entries in
-                let byteCount = entries.rules.values.reduce(0) { $0 + $1.settings.byteCount }
-                if entries.stateID != stateID || entries.rules.count >= Self.countMax || byteCount > Self.settingsByteCountMax {
-                    entries = (stateID, [:])
-                }
-                entries.rules[position] = newValue
+    /// As this node has them; nil: the bucket has none.
+    package func crossOriginRules(of bucket: String) async throws(EngineError) -> CORSConfiguration? {
+        try await lookUp(bucket, read: .eventual).documents?.rules.cors
+    }
+
+    /// The bucket and its documents, both of one state.
+    private func lookUp(_ name: String, read: ReadOptions) async throws(EngineError) -> (
+        bucket: BucketInfo, documents: CompiledDocuments?
+    ) {
+        for _ in 0..<Self.repetitionCountMax {
+            let bucket = try await engine.getBucket(BucketReference(name: name, requiredOwner: nil), read: read)
+            do throws(EngineError) { return (bucket, try await documents.load(bucket, from: engine, region: region)) } catch {
+                guard error.code == .accessChanged else { throw error }
             }
         }
+        throw EngineError(.accessChanged)
     }
 }

@@ -21,6 +21,12 @@ extension ObjectEngine {
         return outcome
     }
 
+    /// The write that makes an account's changes, unless its records differ from these by then.
+    package func changeAccess(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) -> ChangeAccess {
+        guard canStore(.accessScopes) else { return ChangeAccess(expected: records.version, changes: changes) }
+        return ChangeAccess(expected: records.versions?[AccessScope(owner)], changes: changes, owner: owner)
+    }
+
     /// Waits until this node has every write that the cluster has acknowledged.
     package func awaitNewest() async throws(S3Error) {
         do throws(EngineError) { _ = try await awaitRead(.linearizable) } catch { throw S3Error(error) }

@@ -13,6 +13,7 @@ extension Call {
             ("AttachedPoliciesPerRoleQuota", Self.attachedPolicyCountMax), ("VersionsPerPolicyQuota", Self.versionCountMax),
             ("PolicySizeQuota", Self.documentByteCountMax), ("UserPolicySizeQuota", Self.documentByteCountMax),
             ("GroupPolicySizeQuota", Self.documentByteCountMax), ("AssumeRolePolicySizeQuota", Self.documentByteCountMax),
+            ("StoredBytes", request.room.byteCount), ("StoredBytesQuota", request.room.byteCountMax),
             ("AccountMFAEnabled", 0), ("MFADevices", 0), ("MFADevicesInUse", 0),
         ]
         return IAMOutcome(["SummaryMap": .map(counts.map { IAMValue.Field(name: $0.0, value: .number($0.1)) })])

@@ -69,7 +69,7 @@ extension Call {
         let byteCount = resource.documents.reduce(0) { $0 + $1.text.utf8.count }
         // The root user can add something short all the same, to disable whoever has filled it. Nobody else can fill that room.
         let isRoomNeeded = caller.principal.kind == .root && text.utf8.count <= 256
-        guard byteCount <= Self.documentByteCountMax + (isRoomNeeded ? 1024 : 0) else {
+        guard isRevoking || byteCount <= Self.documentByteCountMax + (isRoomNeeded ? 1024 : 0) else {
             let owner = "\(resource.kind.rawValue) \(resource.name)"
             throw .limitExceeded("Maximum policy size of \(Self.documentByteCountMax) bytes exceeded for \(owner)")
         }

@@ -21,8 +21,9 @@ extension IAMDirectory {
         }
         let call = Call(directory: self, request: request, action: action, parameters: try Parameters(request.parameters))
         var outcome = try route.perform(call)
-        // After each write, whatever it is, all nodes resolve all callers anew.
+        // After each write, whatever it is, all nodes resolve the account's callers anew.
         outcome.changes.removeAll { records[$0.key] == $0.value }
+        try call.checkRoom(for: outcome.changes)
         return outcome
     }
 }

@@ -87,7 +87,11 @@ extension IAMDirectory {
 
     /// Of a text that was accepted when it was put.
     func compiled(_ text: String, kind: Policy.Kind = .identity, name: String) throws(IAMError) -> Policy {
-        do { return try cache.policy(text, kind: kind, name: name) } catch { throw .damagedRecord }
+        if let policy = cache.known(text, kind: kind, name: name) { return policy }
+        try meter?.willCompile(byteCount: text.utf8.count)
+        let policy = try known(try? cache.policy(text, kind: kind, name: name, for: payer))
+        meter?.didCompile(policy)
+        return policy
     }
 }
 

@@ -4,6 +4,9 @@ package struct IAMDirectory: Sendable {
     let cache: PolicyCache
     /// By which S3 names an account as an owner; nil for an account that the configuration does not have.
     let canonicalID: @Sendable (_ account: String) -> String?
+    /// The account whose share of the cache is used.
+    package var payer = ""
+    package var meter: (any PolicyMeter)?
 
     package init(
         _ records: any IAMRecords, cache: PolicyCache, canonicalID: @escaping @Sendable (_ account: String) -> String?

@@ -15,6 +15,7 @@ package struct IAMRequest {
     package var configuredAccount: (_ accessKeyID: String) -> String? = { _ in nil }
     /// False while a member of the cluster runs a release that lacks what `Policy.newerThanVersion8` finds.
     package var canStoreWiderPolicies = true
+    package var room = IAMRoom()
     /// Of the OpenID providers of the configuration, without `https://`.
     package var issuers: [String] = []
     /// As many bytes as asked for, from a source that nobody can foresee.

@@ -1,10 +1,10 @@
 package import AccessPolicy
 import Synchronization
 
-/// Compiled policies by their text. After each change of an access record all callers are resolved anew, and almost all of
-/// their policies are what they were.
+/// Compiled policies by their text. After each change of an access record its account's callers are resolved anew, and
+/// almost all of their policies are what they were.
 package final class PolicyCache: Sendable {
-    private struct Key: Hashable {
+    private struct Key: Hashable, Sendable {
         var text: String
         var kind: Policy.Kind
         var name: String
@@ -15,31 +15,27 @@ package final class PolicyCache: Sendable {
         }
     }
 
-    /// What was used lately, and what was used before that. When the first is full, the second is forgotten.
-    private struct Generations {
-        var young: [Key: Policy] = [:]
-        var old: [Key: Policy] = [:]
-        var youngByteCount = 0
+    private let policies: Mutex<FairCache<Key, Policy>>
+
+    package init(byteCountMax: Int = 32 << 20) { policies = Mutex(FairCache(byteCountMax: byteCountMax)) }
+
+    func known(_ text: String, kind: Policy.Kind, name: String) -> Policy? {
+        policies.withLock { $0[Key(text: text, kind: kind, name: name)] }
     }
 
-    private let generations = Mutex(Generations())
-    /// Of the texts in each generation. Compiled policies take some ten times as much.
-    private let byteCountMax: Int
-
-    package init(byteCountMax: Int = 2 * 1024 * 1024) { self.byteCountMax = byteCountMax }
-
-    package func policy(_ text: String, kind: Policy.Kind, name: String) throws(MalformedPolicy) -> Policy {
+    package func policy(_ text: String, kind: Policy.Kind, name: String, for account: String = "") throws(MalformedPolicy)
+        -> Policy
+    {
+        if let policy = known(text, kind: kind, name: name) { return policy }
+        let policy = try Policy(Array(text.utf8), kind: kind, name: name)
         let key = Key(text: text, kind: kind, name: name)
-        if let policy = generations.withLock({ $0.young[key] }) { return policy }
-        let old = generations.withLock { $0.old[key] }
-        let policy = if let old { old } else { try Policy(Array(text.utf8), kind: kind, name: name) }
-        generations.withLock { generations in
-            if generations.youngByteCount > byteCountMax {
-                generations = Generations(old: generations.young)
-            }
-            generations.young[key] = policy
-            generations.youngByteCount += text.utf8.count + name.utf8.count
-        }
+        policies.withLock { $0.insert(policy, for: key, of: account, byteCount: policy.memoryByteCount + name.utf8.count) }
         return policy
     }
+}
+
+/// Watches over the policies that a directory has to compile because they are not in the cache.
+package protocol PolicyMeter: Sendable {
+    func willCompile(byteCount: Int) throws(IAMError)
+    func didCompile(_ policy: Policy)
 }

@@ -95,6 +95,7 @@ struct S3Keys {
     var region: String
     var domains: [Located<String>]
     var acceptsSignatureVersion2: Bool
+    var iamBytesPerAccount: Int
     var objectOwnership: ServerConfiguration.S3.ObjectOwnership
     var root: AccountKeys
     var users: [AccountKeys]
@@ -107,6 +108,7 @@ struct S3Keys {
         region = section.value("region", .region, default: "us-east-1", environment: "RUSTFS_REGION").value
         domains = section.values("domains", .domain, environment: "RUSTFS_S3_DOMAINS", flag: "--s3-domain")
         acceptsSignatureVersion2 = section.value("signature_v2", .truth, default: true).value
+        iamBytesPerAccount = section.value("iam_bytes_per_account", .integer(64 << 10...128 << 20), default: 16 << 20).value
         objectOwnership = section.value("object_ownership", .choice(), default: .bucketOwnerEnforced).value
         root = AccountKeys(readingRoot: section)
         users = section.list("users") { AccountKeys(readingUser: $0) }?.elements ?? []
@@ -134,7 +136,8 @@ struct S3Keys {
     var value: ServerConfiguration.S3 {
         ServerConfiguration.S3(
             address: address.value, region: region, domains: domains.map(\.value),
-            acceptsSignatureVersion2: acceptsSignatureVersion2, objectOwnership: objectOwnership, root: root.value,
+            acceptsSignatureVersion2: acceptsSignatureVersion2, iamBytesPerAccount: iamBytesPerAccount,
+            objectOwnership: objectOwnership, root: root.value,
             users: users.map(\.value), limits: limits)
     }
 }

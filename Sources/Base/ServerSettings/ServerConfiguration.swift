@@ -42,6 +42,7 @@ extension ServerConfiguration {
         package var domains: [String]
         /// Signature Version 2 is accepted besides Version 4.
         package var acceptsSignatureVersion2: Bool
+        package var iamBytesPerAccount: Int
         /// Of buckets that are created without another one.
         package var objectOwnership: ObjectOwnership
         /// The account of the operator. Its credentials are `Account.defaultKey` until something sets them.

@@ -20,6 +20,7 @@ extension MetadataService {
         var request = listing
         (request.operation, request.key, request.options) = (.getObject, key, [:])
         request.versionText = info.isLatest ? nil : info.versionID.text
+        if request.isCostlyToDecide { await Task.yield() }
         guard try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request) else { return nil }
         let cipher: ObjectCipher?
         do throws(S3Error) { cipher = try await objects.cipher(for: info.protection?.encryption, customerKey: nil) } catch {

@@ -42,7 +42,7 @@ extension MetadataService {
         for (index, operation) in message.operations.enumerated() {
             place = index
             // Many decisions take long, and other requests wait.
-            if index % 50 == 49 { await Task.yield() }
+            if index % 50 == 49 || steps.last?.request.isCostlyToDecide == true { await Task.yield() }
             var step = try Step(operation, by: caller)
             if let right = access.rightAtHand(of: step.request) {
                 step.request.admit(right)

@@ -115,7 +115,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
     private var requests: [BucketID: ClientRequest] = [:]
     // What the last decision rests on.
     private var buckets: [String: BucketInfo] = [:]
-    private var accessVersion: CommitPosition?
+    private var accessVersions: AccessVersions?
     private var decided = ContinuousClock.now
     private(set) var missingBucket: S3Error?
 
@@ -136,14 +136,15 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
 
     /// Whether the last decision holds for the newest state of this node.
     var isAdmitted: Bool {
-        decided.millisecondsAgo < Self.decisionMilliseconds && service.engine.accessRecords.version == accessVersion
+        decided.millisecondsAgo < Self.decisionMilliseconds
+            && service.access.areUnchanged(since: accessVersions, for: requests.values)
             && names.allSatisfy { service.engine.bucketAtHand($0) == buckets[$0] }
     }
 
     /// Decides by the newest state, and by the time of now.
     mutating func admit() async throws(S3Error) {
         let (engine, access) = (service.engine, service.access)
-        (accessVersion, buckets) = (engine.accessRecords.version, [:])
+        (accessVersions, buckets) = (engine.accessRecords.versions, [:])
         let caller = try await service.newestCaller(context)
         for name in names {
             do throws(S3Error) {

@@ -187,10 +187,11 @@ extension ObjectOperations {
         // A write sees those before it, whatever reads ask for.
         part.read.consistency = .linearizable
         (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
-        let right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
+        var right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
+        if request.right?.isSettled == true { right.access = nil }
         guard right.documents == bucket.documents, right.access == nil || bucket.access == nil || right.access == bucket.access
         else { throw .accessChanged }
-        bucket.access = bucket.access ?? right.access
+        if bucket.access == nil, right.access != nil { (bucket.access, bucket.scope) = (right.access, right.scope) }
         part.admit(right)
         return part
     }

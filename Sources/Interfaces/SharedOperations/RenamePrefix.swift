@@ -25,7 +25,7 @@ extension ObjectOperations {
         var changes: [MetadataChange] = []
         for (place, object) in objects.enumerated() {
             // Many decisions take long, and other requests wait.
-            if place % 50 == 49 { await Task.yield() }
+            if place % 50 == 49 || request.isCostlyToDecide { await Task.yield() }
             let destination = newPrefix + object.key.bytes.dropFirst(prefix.count)
             guard !destination.starts(with: prefix) else {
                 throw .invalidRequest("The new keys must not begin with the prefix being renamed.")

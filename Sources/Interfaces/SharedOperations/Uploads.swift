@@ -12,41 +12,36 @@ extension ObjectOperations {
     ) async throws(S3Error) -> (result: PutObjectResult, put: PutObject) {
         var cipher: ObjectCipher?
         let (content, admitted) = try await receiveContent(body, of: request) { () throws(S3Error) in
-            try await checkRoom(for: body.declaredByteCount ?? 0, request)
-            // The bucket's rules may have left the cache meanwhile, and a stream cannot be repeated.
-            if request.right?.documents != nil, access.settings(for: request) == nil {
-                _ = try await access.rules(for: request)
+            let description = try await access.repeating(request) { request async throws(S3Error) -> PutDescription in
+                try await checkRoom(for: body.declaredByteCount ?? 0, request)
+                return try describe(request)
             }
-            let description = try describe(request)
             cipher = try await newCipher(description.protection?.encryption)
             return (cipher, description.attributes.storageClass)
         }
-        return try await naming(content, admitted) { request throws(S3Error) in
-            let description: PutDescription
-            do throws(S3Error) {
-                description = try describe(request)
-                // The bucket has begun to encrypt while the body was being stored.
-                if case .stored = content.body, cipher == nil, description.protection?.encryption != nil {
-                    throw S3Error.accessChanged
-                }
-            } catch {
-                if case .stored(let stored) = content.body { await engine.discardBody(stored) }
-                throw error
+        let written = try await write(naming: content, admitted) { request async throws(S3Error) -> PutObject in
+            let description = try describe(request)
+            // The bucket has begun to encrypt while the body was being stored.
+            if case .stored = content.body, cipher == nil, description.protection?.encryption != nil {
+                throw S3Error.accessChanged
             }
             if case .inline = content.body { cipher = try await newCipher(description.protection?.encryption) }
-            let put = description.request(content.body, content.digests, cipher: cipher)
-            var result = try await engine.write(put, consistency: request.write, for: request)
-            result.checksum = content.digests.objectChecksum
-            return (result, put)
+            return description.request(content.body, content.digests, cipher: cipher)
         }
+        var result = written.reply
+        result.checksum = content.digests.objectChecksum
+        return (result, written.change)
     }
 
     /// The upload is looked up before the body is read: its checksum algorithm and its encryption bind the parts.
     package func storePart(
         _ number: UInt16, _ body: BodyToStore, customerKey: SymmetricKey?, _ request: ClientRequest
     ) async throws(S3Error) -> (part: ObjectPart, upload: MultipartUploadInfo) {
-        let info = try await startedUpload(try request.uploadReference(), request)
+        let info = try await access.repeating(request) { request async throws(S3Error) -> MultipartUploadInfo in
+            try await startedUpload(try request.uploadReference(), request)
+        }
         var request = request
+        request.write = .strong
         request.describe(info.protection)
         let cipher = try await cipher(for: info.protection?.encryption, customerKey: customerKey, isUpload: true)
         if let expected = info.checksumAlgorithm, let promised = body.promised, promised != expected {
@@ -57,16 +52,17 @@ extension ObjectOperations {
         let (content, admitted) = try await receiveContent(
             body, of: request, computing: body.promised == nil ? info.checksumAlgorithm : nil, part: number
         ) { () throws(S3Error) in
-            try await checkRoom(for: body.declaredByteCount ?? 0, part: number, request)
+            try await access.repeating(request) { request async throws(S3Error) in
+                try await checkRoom(for: body.declaredByteCount ?? 0, part: number, request)
+            }
             return (cipher, info.storageClass)
         }
         let md5 = EntityTag(md5: content.digests.md5)
         let (stored, etag) = (content.body.sealingInline(with: cipher, part: number), cipher?.etag(for: md5) ?? md5)
-        try await naming(content, admitted) { request throws(S3Error) in
-            let part = PutPart(
+        _ = try await write(naming: content, admitted) { request throws(S3Error) -> PutPart in
+            PutPart(
                 upload: try request.uploadReference(), number: number, body: stored, etag: etag,
                 checksum: content.digests.checksum, crc64: getsDefaultChecksum(info) ? content.digests.crc64 : nil)
-            try await engine.write(part, for: request)
         }
         let size = cipher.flatMap { _ in CipherLayout.size(ofStored: stored.byteCount) } ?? stored.byteCount
         return (ObjectPart(number: number, size: size, etag: etag, checksum: content.digests.checksum), info)

@@ -26,13 +26,32 @@ package struct IAMCall: Sendable {
 }
 
 extension IAMStore {
-    /// Accounts besides the root one leave so much of the room for all access records: without it their users could not even be disabled.
+    /// Of the room for all access records. Half of it is for the root account, and the others have equal shares of the rest.
     private static var reservedByteCount: Int { AccessLimits.byteCountMax / 8 }
 
     /// Performs the call on the newest state of the cluster. When it returns, what it changed holds on every node.
     package func perform(_ call: IAMCall) async throws(IAMError) -> IAMValue {
         let webIdentity = try await webIdentity(of: call)
-        return try await changing { records throws(IAMError) in try outcome(of: call, by: webIdentity, on: records) }
+        let owner = AccessOwner(call.identity.principal.account ?? "")
+        // Neither the root user nor a change that has the account's turn queues behind the calls of users.
+        var isUrgent = call.identity.isRoot
+        return try await changing(of: owner) { records async throws(IAMError) -> (IAMValue, [AccessChange]) in
+            let worker = workers[isUrgent ? "urgent " + owner.name : owner.name]
+            isUrgent = true
+            return try await worker.run { [self] () throws(IAMError) -> (IAMValue, [AccessChange]) in
+                try outcome(of: call, by: webIdentity, on: records)
+            }
+        }
+    }
+
+    private func room(of owner: AccessOwner, in records: AccessRecords) -> IAMRoom {
+        let (used, total) = (records.usage[owner] ?? 0, AccessLimits.byteCountMax)
+        let share = Self.reservedByteCount / 2
+        if owner == AccessOwner(accounts.rootAccount ?? "") {
+            return IAMRoom(byteCount: used, byteCountMax: total, isStoreFull: records.byteCount >= total && used >= share)
+        }
+        let isFull = records.byteCount > total - Self.reservedByteCount && used >= share / max(1, accounts.owners.count)
+        return IAMRoom(byteCount: used, byteCountMax: accountByteCountMax, isStoreFull: isFull)
     }
 
     /// Nil: the call needs none, or nobody here verifies one.
@@ -66,16 +85,14 @@ extension IAMStore {
         request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
         request.webIdentity = webIdentity
-        if let account = accounts.rootAccount { request = try directory(records).withImpliedRole(request, of: account) }
-        let outcome = try directory(records).perform(request)
+        let owner = AccessOwner(caller.principal.account ?? "")
+        request.room = room(of: owner, in: records)
+        let directory = self.directory(records, for: owner)
+        if let account = accounts.rootAccount { request = try directory.withImpliedRole(request, of: account) }
+        let outcome = try directory.perform(request)
         var changes = outcome.changes.map { AccessChange(key: $0.key, value: $0.value) }
         if let sealing, let change = try answering({ () throws(S3Error) in try sealing.get() }).change {
             changes.append(change)
-        }
-        if caller.principal.account != accounts.rootAccount, changes.contains(where: { $0.value != nil }),
-            records.byteCount > AccessLimits.byteCountMax - Self.reservedByteCount
-        {
-            throw IAMError("LimitExceeded", 409, "The storage limit for users, keys and policies has been reached.")
         }
         return (outcome.answer, changes)
     }

@@ -8,18 +8,24 @@ extension IAMStore {
     private static var attemptCountMax: Int { 64 }
     private static var notePrefix: String { "note/" }
 
-    /// Writes what is decided on the newest records, and decides once more if they are others by then.
+    /// Writes what is decided on the newest records, and decides once more if the owner's are others by then.
     func changing<Answer>(
-        _ decide: (AccessRecords) throws(IAMError) -> (Answer, [AccessChange])
+        of owner: AccessOwner = .cluster, _ decide: (AccessRecords) async throws(IAMError) -> (Answer, [AccessChange])
     ) async throws(IAMError) -> Answer {
-        var hasTurn = false
-        defer { if hasTurn { turn.unlock() } }
-        for _ in 0..<Self.attemptCountMax {
-            let records = try await newestRecords()
-            let (answer, changes) = try decide(records)
-            if try await write(changes, in: records) { return answer }
-            if !hasTurn { await turn.lock() }
-            hasTurn = true
+        var records = try await newestRecords()
+        var (answer, changes) = try await decide(records)
+        if changes.isEmpty { return answer }
+        // Changes of one node that share a version would only refuse each other.
+        let turn = workers[(engine.canStore(.accessScopes) ? owner : .cluster).name].turn
+        await turn.lock()
+        defer { turn.unlock() }
+        for attempt in 0..<Self.attemptCountMax {
+            if attempt > 0 || engine.accessRecords.version != records.version {
+                // This node has applied the change that was faster, so there is no need to ask the leader.
+                records = engine.accessRecords
+                (answer, changes) = try await decide(records)
+            }
+            if try await write(changes, of: owner, in: records) { return answer }
         }
         throw IAMError(
             "ConcurrentModification", 409,
@@ -33,10 +39,12 @@ extension IAMStore {
     }
 
     /// - Returns: whether the records were still those.
-    private func write(_ changes: [AccessChange], in records: AccessRecords) async throws(IAMError) -> Bool {
+    private func write(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) async throws(IAMError)
+        -> Bool
+    {
         if changes.isEmpty { return true }
         do throws(EngineError) {
-            try await engine.write(ChangeAccess(expected: records.version, changes: changes))
+            try await engine.write(engine.changeAccess(changes, of: owner, in: records))
             return true
         } catch {
             if error.code == .accessChanged { return false }

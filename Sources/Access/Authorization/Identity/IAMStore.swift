@@ -13,53 +13,44 @@ package final class IAMStore<Engine: ObjectEngine>: Sendable {
     let sealer: SecretSealer
     let webIdentities: (any WebIdentityVerifier)?
     private let policies = PolicyCache()
-    private let known = Mutex(KnownCredentials())
-    /// Whoever changes records: changes of one node would only refuse each other.
-    let turn = AsyncLock()
+    /// What keys meant when they were last used.
+    private let known = Mutex(FairCache<String, KnownCredential>(byteCountMax: 32 << 20))
+    private let budget = PolicyBudget(byteCountMax: 96 << 20)
+    let workers = AccountWorkers()
+    let accountByteCountMax: Int
 
     /// - Parameters:
     ///   - accounts: those of the configuration, to which all else belongs.
     ///   - webIdentities: nil: no identity provider is trusted.
     package init(
-        engine: Engine, accounts: S3CredentialStore, sealer: SecretSealer, webIdentities: (any WebIdentityVerifier)? = nil
+        engine: Engine, accounts: S3CredentialStore, sealer: SecretSealer, webIdentities: (any WebIdentityVerifier)? = nil,
+        accountByteCountMax: Int? = nil
     ) {
+        self.accountByteCountMax = accountByteCountMax ?? IAMRoom.defaultByteCountMax
         self.engine = engine
         self.accounts = accounts
         self.sealer = sealer
         self.webIdentities = webIdentities
     }
 
-    func directory(_ records: AccessRecords) -> IAMDirectory {
+    func directory(_ records: AccessRecords, for account: AccessOwner, isMetered: Bool = false) -> IAMDirectory {
         let owners = accounts.owners
-        return IAMDirectory(records, cache: policies, canonicalID: { owners[$0]?.canonicalID })
+        var directory = IAMDirectory(records, cache: policies, canonicalID: { owners[$0]?.canonicalID })
+        directory.payer = account.name
+        if isMetered { directory.meter = CallerMeter(budget, account: account.name) }
+        return directory
     }
 }
 
 extension AccessRecords: IAMRecords {}
 
-/// What keys mean in one version of the access records.
-private struct KnownCredentials {
-    private static let countMax = 16_384
-    /// Of session tokens. What a session's policies take in memory grows with its token.
-    private static let tokenByteCountMax = 4 << 20
+private struct KnownCredential: Sendable {
+    let credential: S3Credential
+    let stateID: UInt64
 
-    private var stateID: UInt64 = 0
-    private var version: CommitPosition?
-    private var credentials: [String: S3Credential] = [:]
-    private var tokenByteCount = 0
-
-    func of(_ records: AccessRecords) -> [String: S3Credential] {
-        stateID == records.stateID && version == records.version ? credentials : [:]
-    }
-
-    mutating func add(_ credential: S3Credential, in records: AccessRecords) {
-        let isFull = credentials.count >= Self.countMax || tokenByteCount >= Self.tokenByteCountMax
-        if isFull || stateID != records.stateID || version != records.version {
-            self = KnownCredentials()
-            (stateID, version) = (records.stateID, records.version)
-        }
-        credentials[credential.accessKey] = credential
-        tokenByteCount += credential.recorded?.token?.utf8.count ?? 0
+    func holds(in records: AccessRecords) -> Bool {
+        guard let caller = credential.recorded else { return false }
+        return stateID == records.stateID && records.versions?[caller.scope] == caller.version
     }
 }
 
@@ -68,16 +59,19 @@ extension IAMStore: RecordedCredentials {
         accessKey: String, token: String?, nowMilliseconds: UInt64
     ) throws(S3Error) -> S3Credential? {
         let records = engine.accessRecords
-        guard let version = records.version else { return nil }
+        guard let versions = records.versions else { return nil }
         let now = Int(nowMilliseconds / 1000)
-        var credential = known.withLock { $0.of(records)[accessKey] }
+        var credential = known.withLock { $0[accessKey] }.flatMap { $0.holds(in: records) ? $0.credential : nil }
         if credential == nil || credential?.recorded?.token != token {
             credential =
-                if let token { try session(token, accessKey: accessKey, in: records, version, now: now) } else {
-                    try lastingKey(accessKey, in: records, version)
+                if let token { try session(token, accessKey: accessKey, in: records, versions, now: now) } else {
+                    try lastingKey(accessKey, in: records, versions)
                 }
-            guard let credential else { return nil }
-            known.withLock { $0.add(credential, in: records) }
+            guard let credential, let caller = credential.recorded else { return nil }
+            let entry = KnownCredential(credential: credential, stateID: records.stateID)
+            known.withLock {
+                $0.insert(entry, for: accessKey, of: credential.owner.canonicalID, byteCount: caller.memoryByteCount)
+            }
         }
         if let expiry = credential?.recorded?.expiresAt, expiry <= now {
             if token != nil { throw .tokenExpired }
@@ -87,9 +81,12 @@ extension IAMStore: RecordedCredentials {
     }
 
     private func lastingKey(
-        _ accessKey: String, in records: AccessRecords, _ version: CommitPosition
+        _ accessKey: String, in records: AccessRecords, _ versions: AccessVersions
     ) throws(S3Error) -> S3Credential? {
-        guard let found = try answering({ () throws(IAMError) in try directory(records).credentials(accessKeyID: accessKey) }),
+        let name = "key/" + accessKey
+        guard let record = records[name] else { return nil }
+        let directory = self.directory(records, for: AccessOwner(key: name, value: record), isMetered: true)
+        guard let found = try answering({ () throws(IAMError) in try directory.credentials(accessKeyID: accessKey) }),
             found.isActive
         else { return nil }
         // A secret that does not open was sealed before `resetSealingKey`.
@@ -99,12 +96,12 @@ extension IAMStore: RecordedCredentials {
         return credential(
             accessKey,
             RecordedCaller(
-                found.caller, secretKey: String(decoding: secret, as: UTF8.self), version: version, token: nil,
+                found.caller, secretKey: String(decoding: secret, as: UTF8.self), versions: versions, token: nil,
                 expiresAt: found.expiresAt))
     }
 
     private func session(
-        _ token: String, accessKey: String, in records: AccessRecords, _ version: CommitPosition, now: Int
+        _ token: String, accessKey: String, in records: AccessRecords, _ versions: AccessVersions, now: Int
     ) throws(S3Error) -> S3Credential? {
         guard token.utf8.count <= Session.byteCountMax * 2, let sealed = Base64.decode(token.utf8),
             let key = try sealer.key(in: records),
@@ -112,13 +109,15 @@ extension IAMStore: RecordedCredentials {
         else { throw .tokenInvalid }
         let (session, caller) = try answering { () throws(IAMError) in
             let session = try Session.decode(bytes)
-            return (session, try directory(records).caller(session, now: now))
+            return (
+                session, try directory(records, for: AccessOwner(session.account), isMetered: true).caller(session, now: now)
+            )
         }
         guard session.accessKeyID == accessKey else { throw .tokenInvalid }
         return credential(
             accessKey,
             RecordedCaller(
-                caller, secretKey: session.secretAccessKey, version: version, token: token, expiresAt: session.expiresAt))
+                caller, secretKey: session.secretAccessKey, versions: versions, token: token, expiresAt: session.expiresAt))
     }
 
     private func credential(_ accessKey: String, _ recorded: RecordedCaller) -> S3Credential? {
@@ -133,6 +132,7 @@ extension IAMStore: RecordedCredentials {
             switch error {
             case .expiredToken: throw .tokenExpired
             case .invalidToken: throw .tokenInvalid
+            case IAMError(S3Error.policiesTooCostly): throw .policiesTooCostly
             default: throw .internalError(because: error.cause ?? error.message)
             }
         }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Fairness
 import IAM
 package import MetadataState
@@ -24,18 +25,30 @@ package final class RecordedCaller: Sendable {
     let tenant: Tenant?
     /// By which the request was verified.
     let secretKey: String
-    /// Of the access records in which that is so.
+    /// Of the texts of its policies.
+    let policyByteCount: Int
+    /// Counts its policies in full, even if other callers share them.
+    let memoryByteCount: Int
+    let scope: AccessScope
+    /// Of the access records of `scope` in which that is so.
     let version: CommitPosition
     /// Of a session.
     let token: String?
     /// In seconds since 1970; nil: never.
     let expiresAt: Int?
 
-    init(_ caller: Caller, secretKey: String, version: CommitPosition, token: String?, expiresAt: Int?) {
+    init(_ caller: Caller, secretKey: String, versions: AccessVersions, token: String?, expiresAt: Int?) {
         self.caller = caller
         tenant = Tenant(caller.principal)
         self.secretKey = secretKey
-        self.version = version
+        let own = AccessScope(AccessOwner(caller.principal.account ?? ""))
+        let scope = caller.originAccounts.reduce(own) { $0.including(AccessOwner($1)) }
+        (self.scope, version) = (scope, versions[scope])
+        var policies = caller.policies.identity + caller.policies.session
+        if let boundary = caller.policies.boundary { policies.append(boundary) }
+        policyByteCount = policies.reduce(0) { $0 + $1.byteCount }
+        let ownByteCount: Int = 1024 * (1 + caller.tags.count) + (token?.utf8.count ?? 0)
+        memoryByteCount = policies.reduce(ownByteCount) { $0 + $1.memoryByteCount }
         self.token = token
         self.expiresAt = expiresAt
     }

@@ -12,6 +12,8 @@ extension ClientRequest {
             if let documents = right?.documents {
                 BucketReference(name: bucket, documents: documents, access: access)
             } else { BucketReference(name: bucket, requiredOwner: identity.owner.canonicalID, access: access) }
+        if access != nil { reference.scope = right?.scope ?? .all }
+        reference.keepsBody = right?.keepsBody ?? false
         reference.cause = cause
         return reference
     }

@@ -70,6 +70,12 @@ package struct ClientRequest: Sendable {
     /// False: the caller is a root user, and the bucket has no documents.
     package var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
 
+    /// Whether its policies are so large that other requests should run between two decisions.
+    package var isCostlyToDecide: Bool {
+        let own: Int = identity.recorded?.policyByteCount ?? 0
+        return own + (right?.held?.rules.policy?.byteCount ?? 0) > PolicyBudget.costlyByteCount
+    }
+
     /// Whoever is admitted by documents or access records is held to the newest ones, on a node that is cut off, too.
     package mutating func admit(_ right: BucketRight) {
         self.right = right
@@ -101,12 +107,20 @@ package struct RequestOrigin: Sendable {
 }
 
 /// What a request's right to use its bucket rests on.
-package struct BucketRight: Sendable, Hashable {
+package struct BucketRight: Sendable {
     /// The bucket's documents that admit the caller; nil: the caller owns the bucket, which has none.
     package var documents: CommitPosition?
     /// The version of the access records that admit the caller; nil: they do not matter, or the caller was admitted by a state that was the
     /// cluster's newest after the request had come.
     package var access: CommitPosition?
+    /// See `BucketReference.keepsBody`.
+    package var keepsBody = false
+    /// How many earlier decisions of the request were overtaken by a change of the access records.
+    var overtakenCount: UInt8 = 0
+    /// The accounts whose records the decision has read.
+    package var scope = AccessScope.all
+    /// What `documents` say.
+    var held: HeldRules?
     /// Without `documents` this is the caller. Whether that is true, the operation finds out (`BucketReference.requiredOwner`).
     package var bucketOwner: Owner
     package var ownership: ObjectOwnership
@@ -114,6 +128,10 @@ package struct BucketRight: Sendable, Hashable {
     package var dependsOnObject = false
     /// By a public access block of the bucket or of its owner's account.
     package var refusesPublicACLs = false
+
+    /// The records change faster than operations commit, so the operation would never find their version. The request goes by a
+    /// linearizable decision instead, made when all of it had arrived.
+    package var isSettled: Bool { overtakenCount >= 4 }
 
     package init(
         documents: CommitPosition? = nil, access: CommitPosition? = nil, bucketOwner: Owner,

@@ -5,7 +5,7 @@ import NIOCore
 
 /// What a bucket's documents say.
 package struct BucketRules: Sendable {
-    private var policy: Policy?
+    private(set) var policy: Policy?
     private var isPublic = false
     package var cors: CORSConfiguration?
     private(set) var settings = BucketSettings.empty
@@ -13,7 +13,7 @@ package struct BucketRules: Sendable {
     var ownership = ObjectOwnership.bucketOwnerEnforced
     private var accessControlList = AccessControlList()
     /// The number of the owner's account, which takes a hash; nil: it has not been worked out.
-    private var ownerAccount: String?
+    private(set) var ownerAccount: String?
 
     /// Of the service, and so of all its buckets.
     private let region: String
@@ -42,6 +42,13 @@ package struct BucketRules: Sendable {
 }
 
 extension BucketRules {
+    /// Without the lifecycle and CORS rules, which can be large and decide nothing.
+    var essentials: BucketRules {
+        var rules = self
+        (rules.cors, rules.settings) = (nil, BucketSettings(encryption: settings.encryption))
+        return rules
+    }
+
     /// Only then a public access block changes anything.
     var mayAdmitEveryone: Bool { isPublic || ownership != .bucketOwnerEnforced }
 }

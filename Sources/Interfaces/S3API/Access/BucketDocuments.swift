@@ -111,9 +111,9 @@ extension S3Operations {
         let change = AccessChange(key: PublicAccessBlock.recordKey(account: owner), value: block.map { [$0.rawValue] })
         try await access.repeating(request.facts) { _ throws(S3Error) in
             let records = try await newestAccessRecords()
-            // A change makes requests of all users begin anew.
+            // A change makes requests of the account's users begin anew.
             guard records.publicAccessBlock(of: owner) != block else { return }
-            try await engine.write(ChangeAccess(expected: records.version, changes: [change]), for: request.facts)
+            try await engine.write(engine.changeAccess([change], of: AccessOwner(change.key), in: records), for: request.facts)
         }
         return HTTPResponse(status: status, headers: [:])
     }

@@ -17,7 +17,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// As each bucket was last seen. One that has been deleted stays until the feed says so: its last changes are still told.
     private var buckets: [BucketID: (info: BucketInfo, rules: BucketRules)] = [:]
     // What the last decision rests on.
-    private var accessVersion: CommitPosition?
+    private var accessVersions: AccessVersions?
     private var bucket: BucketInfo?
     private var decided: ContinuousClock.Instant?
 
@@ -78,7 +78,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
 
     private var isDecisionCurrent: Bool {
         guard let decided, decided.duration(to: .now) < Self.decisionPause else { return false }
-        return engine.accessRecords.version == accessVersion
+        return access.areUnchanged(since: accessVersions, for: [request])
             && (request.bucket.isEmpty || engine.bucketAtHand(request.bucket) == bucket)
     }
 
@@ -86,7 +86,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     private mutating func decide() async throws(S3Error) {
         request.nowMilliseconds = clock()
         if let end = endSeconds, end < request.nowMilliseconds / 1000 { throw .accessDenied() }
-        accessVersion = engine.accessRecords.version
+        accessVersions = engine.accessRecords.versions
         bucket = request.bucket.isEmpty ? nil : engine.bucketAtHand(request.bucket)
         request = try await access.repeating(request) { [access] request async throws(S3Error) in
             try await access.decidedAgain(request)

@@ -36,8 +36,8 @@ extension S3Operations {
     private func checkNewBucketMayBeTagged(_ tagging: ClientRequest) throws(S3Error) {
         let owner = tagging.identity.owner
         // Those of a bucket without documents: the caller's own policies decide.
-        let rules = access.rulesAtHand(of: BucketRight(bucketOwner: owner))
-        guard rules?.admits(try access.renewed(tagging), to: tagging.bucket, of: owner) == true else {
+        let rules = access.rules(of: BucketRight(bucketOwner: owner))
+        guard rules.admits(try access.renewed(tagging), to: tagging.bucket, of: owner) else {
             // Terraform looks for AWS's words, and then sets the tags by PutBucketTagging instead.
             throw .accessDenied(
                 "User: \(tagging.identity.principal.arn ?? "anonymous") is not authorized to perform: s3:TagResource on "

@@ -28,7 +28,7 @@ extension S3Operations {
             }
         }
         // A thousand decisions by policies take long.
-        let decisions = deciding == nil ? try decide() : try await objects.offloaded(on: request.eventLoop, decide)
+        let decisions = deciding == nil ? try decide() : try await access.deciding(for: request.facts, decide)
         var targets: [DeleteObject] = []
         var refusals: [Int: S3Error] = [:]
         for (position, item) in list.items.enumerated() {
@@ -51,7 +51,7 @@ extension S3Operations {
             try await objects.checkBucket(bucket, request.facts)
         }
         // Where the bucket itself is at fault, so is the whole request.
-        if case .failure(let error) = outcomes.first, error.code == .noSuchBucket || error.code == .accessDenied {
+        if case .failure(let error) = outcomes.first, [.noSuchBucket, .accessDenied, .accessChanged].contains(error.code) {
             throw S3Error(error, for: request.facts)
         }
         return try await answer(list, outcomes: outcomes, refusals: refusals, request)

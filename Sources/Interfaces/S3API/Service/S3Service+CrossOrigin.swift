@@ -51,9 +51,7 @@ extension S3Service {
             parsing: request.target, host: request.headers.first(name: "host"), domains: configuration.domains)
         guard BucketName.fault(of: target.bucket) == nil else { return nil }
         do throws(EngineError) {
-            let bucket = try await engine.getBucket(
-                BucketReference(name: target.bucket, requiredOwner: nil), read: .eventual)
-            return try await operations.access.rules(of: bucket).cors
+            return try await operations.access.crossOriginRules(of: target.bucket)
         } catch { throw S3Error(error, bucket: target.bucket) }
     }
 }

@@ -40,7 +40,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         self.engine = engine
         let iam = IAMStore(
             engine: engine, accounts: configuration.credentials,
-            sealer: SecretSealer(masterSecrets: configuration.masterSecrets), webIdentities: configuration.webIdentities)
+            sealer: SecretSealer(masterSecrets: configuration.masterSecrets), webIdentities: configuration.webIdentities,
+            accountByteCountMax: configuration.iamByteCountMax)
         authority = AccessAuthority(iam, gate: configuration.gate, clock: configuration.clock, logger: logger)
         let credentials = authority.credentials
         self.operations = S3Operations(

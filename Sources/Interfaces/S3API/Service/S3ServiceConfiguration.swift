@@ -13,6 +13,8 @@ package struct S3ServiceConfiguration: Sendable {
     package var credentials: S3CredentialStore
     /// Of which the master keys are made that seal the secret keys of users; the first is the present one. None: users cannot have keys.
     package var masterSecrets: [String] = []
+    /// Of each account's users, keys and policies. Nil: the default.
+    package var iamByteCountMax: Int?
     /// Nil: no identity provider is trusted.
     package var webIdentities: (any WebIdentityVerifier)?
     /// Nil: no bucket can have notifications.

@@ -140,7 +140,7 @@ package final class SignatureVerifier: Sendable {
         let key =
             knownKey
             ?? (isKept
-                ? keys.key(for: presented.scope, secretKey: credential.secretKey)
+                ? keys.key(for: presented.scope, secretKey: credential.secretKey, of: credential.owner.canonicalID)
                 : SigningKey(secretKey: credential.secretKey, scope: presented.scope))
         try checkSignature(
             presented, key: key, method: method, target: target, headers: signedHeaders, payload: payload.text)

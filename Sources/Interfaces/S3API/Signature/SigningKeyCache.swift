@@ -1,4 +1,5 @@
 package import Crypto
+import IAM
 import MetadataState
 import Synchronization
 import TextFormats
@@ -54,25 +55,21 @@ extension OutputSpan<UInt8> {
 
 /// Signing keys by scope, so that a request costs one HMAC and not five. Safe from any thread.
 ///
-/// Only scopes of known access keys within the clock skew are asked for, so that strangers cannot fill it; when it is full all
-/// the same, it starts afresh, which costs one derivation for each scope in use.
+/// Only scopes of known access keys within the clock skew are asked for, so that strangers cannot fill it.
 package final class SigningKeyCache: Sendable {
     /// With the secrets that they are made of: an access key can be made anew with another one.
-    private let keys = Mutex<[SigningScope: (secretKey: String, key: SigningKey)]>([:])
-    private let countMax: Int
+    private let keys: Mutex<FairCache<SigningScope, (secretKey: String, key: SigningKey)>>
+    private static let entryByteCount = 1024
 
     package init(countMax: Int) {
         precondition(countMax > 0, "a cache holds something")
-        self.countMax = countMax
+        keys = Mutex(FairCache(byteCountMax: countMax * Self.entryByteCount))
     }
 
-    package func key(for scope: SigningScope, secretKey: String) -> SigningKey {
+    package func key(for scope: SigningScope, secretKey: String, of account: String = "") -> SigningKey {
         if let known = keys.withLock({ $0[scope] }), known.secretKey == secretKey { return known.key }
         let key = SigningKey(secretKey: secretKey, scope: scope)
-        keys.withLock { keys in
-            if keys.count >= countMax { keys.removeAll(keepingCapacity: true) }
-            keys[scope] = (secretKey, key)
-        }
+        keys.withLock { $0.insert((secretKey, key), for: scope, of: account, byteCount: Self.entryByteCount) }
         return key
     }
 

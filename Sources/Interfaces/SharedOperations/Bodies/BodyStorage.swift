@@ -110,13 +110,37 @@ extension ObjectOperations {
         return request.isDecidedByPolicies ? try await access.decidedAgain(request) : request
     }
 
-    /// Makes the write that names the content. If users or policies change meanwhile, it is made once more, unless the content is in the body
-    /// store: that goes with a write that is refused.
-    func naming<Value>(
-        _ content: ReceivedContent, _ request: ClientRequest, _ write: (ClientRequest) async throws(S3Error) -> Value
-    ) async throws(S3Error) -> Value {
-        guard case .inline = content.body else { return try await write(request) }
-        return try await access.repeating(request, write)
+    /// Makes the write that names the content. If users or policies change meanwhile, the request is decided again, and the write
+    /// is repeated with the same content.
+    func write<Change: WriteRequest>(
+        naming content: ReceivedContent, _ request: ClientRequest, _ make: (ClientRequest) async throws(S3Error) -> Change
+    ) async throws(S3Error) -> (change: Change, reply: Change.Reply) {
+        guard case .stored(let stored) = content.body else {
+            return try await access.repeating(request) {
+                request async throws(S3Error) -> (change: Change, reply: Change.Reply) in
+                let change = try await make(request)
+                return (change, try await engine.write(change, consistency: request.write, for: request))
+            }
+        }
+        var request = request
+        var repetitionCount = 0
+        while true {
+            let change: Change
+            do throws(S3Error) {
+                if repetitionCount > 0 { request = try await access.decidedAgain(request) }
+                // Nobody hears of the refusal of an eventual write.
+                let mayRepeat = request.write == .strong && repetitionCount < AccessDecider<Engine>.repetitionCountMax
+                request.right?.keepsBody = mayRepeat && engine.canStore(.accessScopes)
+                change = try await make(request)
+            } catch {
+                await engine.discardBody(stored)
+                throw error
+            }
+            do throws(EngineError) { return (change, try await engine.write(change, consistency: request.write)) } catch {
+                guard change.change.keepsBody(after: error) else { throw S3Error(error, for: request) }
+            }
+            repetitionCount += 1
+        }
     }
 
     /// Writes one body; removes it again unless all of it was written and made durable.

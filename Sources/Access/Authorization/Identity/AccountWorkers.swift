@@ -1,0 +1,31 @@
+import Dispatch
+import Synchronization
+
+/// Does one account's costly work in order and away from the event loops, so that the account waits only for itself.
+final class AccountWorker: Sendable {
+    /// For work that also suspends.
+    let turn = AsyncLock()
+    private let queue = DispatchQueue(label: "account")
+
+    func run<Value: Sendable, Failure: Error>(_ work: @escaping @Sendable () throws(Failure) -> Value) async throws(Failure)
+        -> Value
+    {
+        let result: Result<Value, Failure> = await withCheckedContinuation { caller in
+            queue.async { caller.resume(returning: Result(catching: work)) }
+        }
+        return try result.get()
+    }
+}
+
+/// Only the operator creates accounts, which bounds their number.
+final class AccountWorkers: Sendable {
+    private let workers = Mutex<[String: AccountWorker]>([:])
+
+    subscript(account: String) -> AccountWorker {
+        workers.withLock { workers in
+            let worker = workers[account] ?? AccountWorker()
+            workers[account] = worker
+            return worker
+        }
+    }
+}
