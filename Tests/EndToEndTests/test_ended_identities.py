@@ -12,7 +12,6 @@ import urllib.parse
 import grpc
 import pytest
 import requests
-
 from support import calls
 from support.clients import make_client, raw, signed_headers
 from support.clock import Clock, build_library

@@ -1,7 +1,6 @@
 """A lease does not reach an object that somebody else has moved."""
 
 import pytest
-
 from support.clients import make_user, raw
 from support.rpc import Store
 
