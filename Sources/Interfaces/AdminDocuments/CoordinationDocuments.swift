@@ -26,6 +26,7 @@ package struct LeaseDocument: Codable, Sendable {
     package var id: UInt64
     package var account: String
     package var holder: String
+    package var user: String?
     package var ttlMs: UInt64
     package var remainingMs: UInt64 = 0
     package var objectCount: UInt64

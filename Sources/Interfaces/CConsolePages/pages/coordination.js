@@ -4,7 +4,7 @@ import {head} from "./operations.js";
 import {button, card, counted, dangerButton, h, later, note, number, pagedTable, reload, show, table} from "./ui.js";
 
 /**
- * @typedef {{id: number, account: string, holder: string, ttl_ms: number, remaining_ms: number, object_count: number,
+ * @typedef {{id: number, account: string, holder: string, user?: string, ttl_ms: number, remaining_ms: number, object_count: number,
  *   objects: {bucket: string, key: string, revision: number}[]}} Lease
  */
 /** @typedef {{bucket: string, account: string, length: number, bucket_deleted: boolean, oldest_age_seconds?: number}} Queue */
@@ -23,8 +23,9 @@ async function objectsOf(id) {
 }
 
 /** @param {Lease} lease */
-const leaseCells = ({id, account, holder, ttl_ms, remaining_ms, object_count, objects: [first]}) => [
-  `${id}`, account, holder, `${duration(remaining_ms / 1000)} of ${duration(ttl_ms / 1000)}`, first && `${first.bucket}/${first.key}`,
+const leaseCells = ({id, account, holder, user, ttl_ms, remaining_ms, object_count, objects: [first]}) => [
+  `${id}`, account, user && !user.endsWith(holder) ? `${holder} (${user})` : holder,
+  `${duration(remaining_ms / 1000)} of ${duration(ttl_ms / 1000)}`, first && `${first.bucket}/${first.key}`,
   button(counted(object_count, "object"), () => show(`Lease ${id}`, later(() => objectsOf(id)))),
   dangerButton(
     "Revoke", `Revoke lease ${id}`, "Its objects are deleted and its locks are freed. The holder may keep working until its next keep-alive.",

@@ -45,6 +45,7 @@ struct LeaseCommands: ParsableCommand {
             var facts = TextTable([("Lease", .left), ("\(id)", .left)])
             facts.add(["Account", lease.account])
             facts.add(["Holder", lease.holder])
+            if let user = lease.user { facts.add(["User", user]) }
             facts.add(["Remaining", "\(lease.remaining) of \(lease.ttl)"])
             facts.add(["Objects", "\(lease.objectCount)"])
             var objects = TextTable([("OBJECT", .left), ("REVISION", .right)])

@@ -43,6 +43,7 @@ extension ControlRequests {
         var lease = LeaseDocument(
             id: id, account: accountName(record.account), holder: record.holder, ttlMs: record.ttlMilliseconds,
             objectCount: record.objectCount)
+        lease.user = record.user.isEmpty ? nil : record.user
         var cursor = try reader.cursor(in: KeySchema.system, from: KeySchema.leased(id), to: KeySchema.leased(id + 1))
         while cursor.isValid, lease.objects.count < objectCountMax {
             let object = try cursor.decodeValue(LeasedObject.decode)
