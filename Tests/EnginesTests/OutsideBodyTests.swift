@@ -114,11 +114,34 @@ struct OutsideBodyTests {
         }
     }
 
+    @Test("Slow uploads hold only what they have filled, and all finish although only one whole segment fits")
+    func slowUploads() async throws {
+        try await withEngine { engine in
+            var writers: [any ObjectBodyWriter] = []
+            for _ in 0..<6 {
+                let writer = try await engine.makeBodyWriter()
+                try await writer.write(content(block))
+                writers.append(writer)
+            }
+            #expect(engine.outside.figures.bufferedByteCount == 6 * 2 * block)
+            try await put("fast", segment, engine)
+            let rest = content(segment - block)
+            let endings = writers.map { writer in
+                Task {
+                    try await writer.write(rest)
+                    return try await writer.finish().length
+                }
+            }
+            for ending in endings { #expect(try await ending.value == UInt64(segment)) }
+            #expect(engine.outside.figures.bufferedByteCount == 0)
+        }
+    }
+
     @Test("While a stalled upload holds the memory, large ones wait and can be cancelled, and small ones pass")
     func memory() async throws {
         try await withEngine { engine in
             let stalled = try await engine.makeBodyWriter()
-            try await stalled.write(content(1))
+            try await stalled.write(content(segment / 2))
             let waiting = (0..<3).map { number in Task { try await put("large\(number)", segment + 1, engine) } }
             try await wait { try engine.publication.view().outside?[store: "far"]?.reserved.count == 4 }
             try await put("small", 2 * block, engine)

@@ -28,7 +28,11 @@ extension OutsideBodyStore {
     func makeWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
         guard let name = try await storeName(for: body) else { return try await local.makeWriter() }
         let byteCountMax = body.byteCount.map { CipherLayout.storedSize(of: min($0, StoredBody.lengthMax)) }
-        return try await reserve(makeBodyID().bornOutside, in: name, forMove: false, byteCountMax: byteCountMax)
+        let account = try await engine().read(.eventual) { reader throws(MetadataReadError) -> String? in
+            try reader.bucket(named: body.bucket)?.info(name: body.bucket).owner.canonicalID
+        }
+        return try await reserve(
+            makeBodyID().bornOutside, in: name, forMove: false, byteCountMax: byteCountMax, account: account)
     }
 
     /// Writes a copy of a body that is queued to move to this store.
@@ -49,7 +53,7 @@ extension OutsideBodyStore {
     }
 
     private func reserve(
-        _ id: BodyID, in name: String, forMove: Bool, byteCountMax: UInt64?
+        _ id: BodyID, in name: String, forMove: Bool, byteCountMax: UInt64?, account: String? = nil
     ) async throws(EngineError) -> OutsideWriter {
         let engine = try engine()
         _ = try await verifiedStore(name)
@@ -59,6 +63,7 @@ extension OutsideBodyStore {
         let (nonce, start) = (UInt64.random(in: 0...UInt64.max), ContinuousClock.now)
         let birth = try await engine.prepareWrite(.reserve(id, store: name, lineage: lineage, nonce: nonce, forMove: forMove))
         let copy = OutsideCopy(store: name, lineage: lineage, nonce: nonce, body: id, birth: birth)
-        return OutsideWriter(copy, reserved: start, byteCountMax: byteCountMax, in: try store(named: name), engine)
+        return OutsideWriter(
+            copy, reserved: start, byteCountMax: byteCountMax, account: account, in: try store(named: name), engine)
     }
 }

@@ -8,8 +8,9 @@ import Synchronization
 /// Writes a reserved copy. It fills one segment in memory while the previous ones are being put.
 package actor OutsideWriter: ObjectBodyWriter {
     private struct Segment {
-        var bytes: ByteBuffer
-        let permit: MemoryAllowance.Permit
+        var bytes = ByteBuffer()
+        var permits: [MemoryAllowance.Permit] = []
+        var permittedByteCount = 0
     }
 
     /// Hands a segment to the task that puts it, which gives the memory back without waiting for the writer.
@@ -21,6 +22,10 @@ package actor OutsideWriter: ObjectBodyWriter {
 
     /// Enough to keep the connection busy while the store makes a segment durable.
     private static let putCountMax = 3
+    /// A segment's memory is taken in steps of this size, as it fills.
+    private static let stepByteCount = 256 << 10
+    /// Up to here an upload may still wait for the interface's memory, and so must hold none of the store's.
+    private static let uncountedByteCountMax = 32 << 10
     /// Less than the minute after which most clients give up, so that they learn the reason.
     private static let memoryPatience = Duration.seconds(30)
     /// Usually enough for a store to finish a put that it had received in full before it was cancelled.
@@ -30,6 +35,8 @@ package actor OutsideWriter: ObjectBodyWriter {
     private let store: WatchedStore
     private let engine: any CoordinatedEngine
     private let byteCountMax: UInt64?
+    /// Whose share of the memory it takes. Nil for a move.
+    private let account: String?
     /// When the last successful reservation or renewal was proposed.
     private var renewed: ContinuousClock.Instant
     private var filling: Segment?
@@ -41,12 +48,13 @@ package actor OutsideWriter: ObjectBodyWriter {
 
     /// - Parameter byteCountMax: lets a short body take less memory than a segment.
     init(
-        _ copy: OutsideCopy, reserved: ContinuousClock.Instant, byteCountMax: UInt64?, in store: WatchedStore,
+        _ copy: OutsideCopy, reserved: ContinuousClock.Instant, byteCountMax: UInt64?, account: String?, in store: WatchedStore,
         _ engine: any CoordinatedEngine
     ) {
         self.copy = copy
         renewed = reserved
         self.byteCountMax = byteCountMax
+        self.account = account
         self.store = store
         self.engine = engine
     }
@@ -56,9 +64,9 @@ package actor OutsideWriter: ObjectBodyWriter {
         do throws(EngineError) {
             var rest = bytes
             while rest.readableBytes > 0 {
-                if filling == nil { filling = try await makeSegment() }
                 let room = Int(OutsideSegments.blockByteCount - length % OutsideSegments.blockByteCount)
                 let piece = rest.readSlice(length: min(room, rest.readableBytes)) ?? ByteBuffer()
+                try await makeRoom(for: piece.readableBytes + Int(OutsideSegments.checksumByteCount))
                 filling?.bytes.writeImmutableBuffer(piece)
                 length += UInt64(piece.readableBytes)
                 if piece.readableBytes == room { endBlock() }
@@ -118,13 +126,34 @@ package actor OutsideWriter: ObjectBodyWriter {
 
     // MARK: Segments
 
-    private func makeSegment() async throws(EngineError) -> Segment {
-        let left = byteCountMax.flatMap { $0 > length ? $0 - length : nil } ?? OutsideSegments.contentByteCount
-        let byteCount = Int(OutsideSegments(length: left).storedByteCount(of: 0))
-        guard let permit = await store.uploads.take(byteCount, within: Self.memoryPatience) else {
+    /// Lets the segment grow by so many bytes. When memory is short, it waits for all the rest of the segment, and so only once.
+    private func makeRoom(for byteCount: Int) async throws(EngineError) {
+        var segment = filling.take() ?? Segment()
+        defer { filling = segment }
+        let needed = segment.bytes.readableBytes + byteCount
+        guard needed > max(segment.permittedByteCount, Self.uncountedByteCountMax) else { return }
+        let start = length - length % OutsideSegments.contentByteCount
+        let left = byteCountMax.flatMap { $0 > length ? $0 - start : nil } ?? OutsideSegments.contentByteCount
+        let whole = max(needed, Int(OutsideSegments(length: left).storedByteCount(of: 0)))
+        let rest = whole - segment.permittedByteCount
+        let wholeMax = Int(OutsideSegments(length: OutsideSegments.contentByteCount).storedByteCount(of: 0))
+        // Growing copies the bytes, which a long upload is spared while nobody needs the memory.
+        if rest > Self.stepByteCount, start == 0 || !store.uploads.isPlentiful,
+            let permit = store.uploads.takePart(Self.stepByteCount, ofAtMost: wholeMax, for: account)
+        {
+            segment.permits.append(permit)
+            segment.permittedByteCount += Self.stepByteCount
+            return
+        }
+        guard let permit = await store.uploads.take(rest, for: account, within: Self.memoryPatience) else {
             throw EngineError(store: store.name, "has too many uploads in progress", "they fill storage.upload_buffer_bytes")
         }
-        return Segment(bytes: store.makeBuffer(byteCount: byteCount), permit: permit)
+        segment.permits.append(permit)
+        if segment.permittedByteCount == 0 {
+            let first = exchange(&segment.bytes, with: store.makeBuffer(byteCount: whole))
+            segment.bytes.writeImmutableBuffer(first)
+        }
+        segment.permittedByteCount = whole
     }
 
     /// Appends the checksum of the block that the last byte belongs to.
@@ -152,7 +181,7 @@ package actor OutsideWriter: ObjectBodyWriter {
         puts.append(
             Task.detached { [store] in
                 guard let segment = handover.segment.withLock({ $0.take() }) else { return nil }
-                defer { withExtendedLifetime(segment.permit) {} }
+                defer { withExtendedLifetime(segment.permits) {} }
                 do throws(OutsideStoreError) { try await store.put(key, segment.bytes) } catch { return error }
                 store.recycle(segment.bytes)
                 return nil
