@@ -55,6 +55,13 @@ struct EncodedChanges: Sendable {
 
     var byteCount: Int { bytes.readableBytes }
 
+    /// Only where the stretch ends, for a watcher that is about to wait.
+    var withoutChanges: EncodedChanges {
+        var empty = self
+        (empty.changes, empty.bytes) = ([], ByteBuffer())
+        return empty
+    }
+
     /// Adds those behind a position that a watcher is to see to an unfinished message.
     /// - Returns: their number.
     func append(

@@ -11,6 +11,8 @@ extension MetadataService {
     /// A message of a stream ends once it has this size. That leaves room for 1,000 keys and the largest list of external parts
     /// within the 4 MiB that most clients accept.
     static var fullMessageByteCount: Int { 256 << 10 }
+    /// What making such a message may take: the largest list of external parts as it was read, in the message and encoded.
+    static var contentsByteCount: Int { 3 * ExternalParts.byteCountMax }
 
     /// Nil if the body is too large, or if the caller could not read it with GetObject.
     /// - Parameter listing: the request that admitted the caller to the bucket.

@@ -2,6 +2,7 @@ import AccessPolicy
 import Authorization
 import Engines
 import GRPCServer
+import HTTP1Server
 import MetadataState
 import SharedOperations
 import SwiftProtobuf
@@ -9,9 +10,17 @@ import SwiftProtobuf
 extension MetadataService {
     private static var pageKeyCountMax: UInt64 { 1000 }
 
+    /// A listing keeps a page for as long as its client takes to read it.
+    private func reservePage(limit: UInt64, withBodies: Bool = false) async throws(GRPCStatus) {
+        let keyCount = Int(limit == 0 ? Self.pageKeyCountMax : min(limit, Self.pageKeyCountMax))
+        let byteCount = Self.pageByteCount * keyCount / Int(Self.pageKeyCountMax)
+        try await KeptMemory.reserve(byteCount + (withBodies ? Self.contentsByteCount : 0), ifCancelled: GRPCStatus.cancelled)
+    }
+
     func listObjects(
         _ message: RPCListObjectsRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCListObjectsResponse>
     ) async throws(GRPCStatus) {
+        try await reservePage(limit: message.limit, withBodies: message.withBodies)
         var failure: GRPCStatus?
         var end: RPCPosition?
         try await streaming { () async throws(S3Error) in
@@ -87,6 +96,7 @@ extension MetadataService {
         _ message: RPCListObjectVersionsRequest, _ context: GRPCContext,
         _ writer: GRPCResponseWriter<RPCListObjectVersionsResponse>
     ) async throws(GRPCStatus) {
+        try await reservePage(limit: message.limit)
         var failure: GRPCStatus?
         let end: (history: UInt64, end: CommitPosition)
         do throws(S3Error) {

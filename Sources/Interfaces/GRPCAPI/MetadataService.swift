@@ -27,22 +27,26 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
 
     package static var name: String { "rustfs.metadata.v1.Metadata" }
 
+    /// The engine returns about 1 MiB at most, which is in memory as its result, as a message and encoded.
+    static var pageByteCount: Int { 3 << 20 }
+
     package func service() throws -> GRPCService {
         try GRPCService(
             name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
+            account: { [self] context in (try? caller(context))?.identity.owner.canonicalID },
             methods: [
                 "CreateBucket": .unary(createBucket),
                 "DeleteBucket": .unary(deleteBucket),
                 "GetBucket": .unary(getBucket),
-                "ListBuckets": .unary(listBuckets),
+                "ListBuckets": GRPCMethod.unary(listBuckets).reserving(Self.pageByteCount),
                 "SetBucketVersioning": .unary(setBucketVersioning),
                 "PutObject": .unary(putObject),
                 "UploadObject": .clientStream(uploadObject),
-                "GetObject": .unary(getObject),
+                "GetObject": GRPCMethod.unary(getObject).reserving(VersionBody.inlineByteCountMax),
                 "DownloadObject": whileCallerIsValid(downloadObject),
                 "DeleteObject": .unary(deleteObject),
                 "RenameObject": .unary(renameObject),
-                "RenamePrefix": .unary(renamePrefix),
+                "RenamePrefix": GRPCMethod.unary(renamePrefix).reserving(Self.pageByteCount),
                 "SetObjectTags": .unary(setObjectTags),
                 "ListObjects": whileCallerIsValid(listObjects),
                 "ListObjectVersions": whileCallerIsValid(listObjectVersions),
@@ -50,16 +54,17 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
                 "UploadPart": .clientStream(uploadPart),
                 "CompleteMultipartUpload": .unary(completeMultipartUpload),
                 "AbortMultipartUpload": .unary(abortMultipartUpload),
-                "ListParts": .unary(listParts),
-                "ListMultipartUploads": .unary(listMultipartUploads),
-                "Commit": .unary(commit),
+                "ListParts": GRPCMethod.unary(listParts).reserving(Self.pageByteCount),
+                "ListMultipartUploads": GRPCMethod.unary(listMultipartUploads).reserving(Self.pageByteCount),
+                // The field is `operations.get`.
+                "Commit": GRPCMethod.unary(commit).reserving(Self.pageByteCount, ifField: [1, 6]),
                 "Watch": whileCallerIsValid(watch).endless,
-                "ListReleasedBodies": .unary(listReleasedBodies),
+                "ListReleasedBodies": GRPCMethod.unary(listReleasedBodies).reserving(Self.pageByteCount),
                 "AcknowledgeReleasedBodies": .unary(acknowledgeReleasedBodies),
                 "GrantLease": .unary(grantLease),
                 "KeepAlive": GRPCMethod.stream(keepAlive).endless,
                 "RevokeLease": .unary(revokeLease),
-                "GetLease": .unary(getLease),
+                "GetLease": GRPCMethod.unary(getLease).reserving(Self.pageByteCount),
                 "GetFeatures": .unary(getFeatures),
             ])
     }

@@ -3,6 +3,7 @@ import Encryption
 import Engines
 import FoundationEssentials
 import GRPCServer
+import HTTP1Server
 import MetadataState
 import NIOCore
 import SharedOperations
@@ -91,9 +92,19 @@ extension MetadataService {
     }
 
     /// The version that the request names, if the caller may read it.
-    func open(_ request: ClientRequest) async throws(S3Error) -> (info: ObjectInfo, body: PlaintextReader<Engine.BodyReader>) {
+    /// - Parameter byteCount: what the call keeps besides the version's record.
+    func open(_ request: ClientRequest, keeping byteCount: Int = 0) async throws(S3Error) -> (
+        info: ObjectInfo, body: PlaintextReader<Engine.BodyReader>
+    ) {
         let target = try GetObject(request)
-        let found = try await request.answering { () async throws(EngineError) in try await engine.getObjectReader(target) }
+        let found = try await KeptMemory.keep(ifCancelled: S3Error.beyondShare) {
+            () async throws(S3Error) -> (info: ObjectInfo, body: Engine.BodyReader) in
+            try await request.answering { () async throws(EngineError) in try await engine.getObjectReader(target) }
+        } byteCount: { found in
+            guard let record = found.info.largeRecordByteCount else { return byteCount }
+            // The descriptions of external parts are copied into a message, which is then encoded.
+            return byteCount + record + 3 * (found.body.inlineBytes?.readableBytes ?? 0)
+        }
         try access.check(found.info, for: request)
         return try await objects.decrypting((try shown(found.info, to: request), found.body), customerKey: nil)
     }

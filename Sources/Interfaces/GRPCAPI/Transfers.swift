@@ -3,6 +3,7 @@ import Encryption
 import Engines
 import FoundationEssentials
 import GRPCServer
+import HTTP1Server
 import MetadataState
 import NIOCore
 import SharedOperations
@@ -47,6 +48,8 @@ extension MetadataService {
     func downloadObject(
         _ message: RPCDownloadObjectRequest, _ context: GRPCContext, _ writer: GRPCResponseWriter<RPCDownloadObjectResponse>
     ) async throws(GRPCStatus) {
+        let keptByteCount = 2 * KeptMemory.transferByteCount
+        try await KeptMemory.reserve(keptByteCount, ifCancelled: GRPCStatus.cancelled)
         let download: Download<PlaintextReader<Engine.BodyReader>>
         do throws(S3Error) {
             let request = try ClientRequest(
@@ -56,7 +59,7 @@ extension MetadataService {
             download = try await permittedInTurn(request, context) { request throws(S3Error) in
                 let request = try await objects.lookingBack(request)
                 return try await objects.retryingLookup(request) { request throws(S3Error) in
-                    let (info, body) = try await open(request)
+                    let (info, body) = try await open(request, keeping: keptByteCount)
                     try info.requireBytes()
                     return try await Download(info, body, message, request)
                 }
@@ -112,6 +115,8 @@ struct UploadedBody<Request: Message>: S3BodyStream {
         var job: EventLoopFuture<ContentHasher>?
         /// What has not been given to a job yet.
         var gathered = ByteBuffer()
+        /// What is left of the last message.
+        var rest: Data?
         var byteCount: UInt64 = 0
     }
 
@@ -130,11 +135,23 @@ struct UploadedBody<Request: Message>: S3BodyStream {
     var byteCount: UInt64 { shared.state.withLock { $0.byteCount } }
     var toStore: BodyToStore { BodyToStore(.streamed(self), on: eventLoop) }
 
+    /// A long message is handed out in copies, because the caller keeps its last piece while it waits for the next message.
+    private func nextPiece() async throws(S3Error) -> ByteBuffer? {
+        var rest = shared.state.withLock { $0.rest.take() }
+        if rest == nil {
+            let message: Request?
+            do throws(GRPCStatus) { message = try await messages.next() } catch { throw .bodyIncomplete }
+            guard let message else { return nil }
+            rest = data(message)
+        }
+        guard let rest else { throw .bodyIncomplete }
+        let byteCountMax = KeptMemory.transferByteCount / 2
+        if rest.count > byteCountMax { shared.state.withLock { $0.rest = rest.dropFirst(byteCountMax) } }
+        return ByteBuffer(bytes: rest.prefix(byteCountMax))
+    }
+
     func next() async throws(S3Error) -> ByteBuffer? {
-        let message: Request?
-        do throws(GRPCStatus) { message = try await messages.next() } catch { throw .bodyIncomplete }
-        let piece = message.flatMap(data).map { ByteBuffer(bytes: $0) }
-        guard piece != nil || message == nil else { throw .bodyIncomplete }
+        let piece = try await nextPiece()
         var state = shared.state.withLock { exchange(&$0, with: State()) }
         defer { shared.state.withLock { [state] in $0 = state } }
         if let piece {

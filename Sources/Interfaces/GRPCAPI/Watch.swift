@@ -1,6 +1,7 @@
 import Authorization
 import Engines
 import GRPCServer
+import HTTP1Server
 import MetadataState
 import NIOCore
 import SwiftProtobuf
@@ -45,7 +46,8 @@ extension MetadataService {
             // How a bucket has gone is told first: that is among the changes that are read after it was missed.
             // What other watchers have read may be older than that.
             let missing = watcher.missingBucket
-            let stretches = try await nextChanges(changes, mayShare: isAtEnd && missing == nil)
+            var stretches = try await keepNextChanges(
+                changes, mayShare: isAtEnd && missing == nil, withBodies: message.withBodies)
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
             let count =
@@ -53,7 +55,8 @@ extension MetadataService {
                 ? try await watcher.tellWithBodies(stretches, after: changes.after, to: writer)
                 : try await watcher.tell(stretches, after: changes.after, to: writer, &unsent, &turn)
             pace.found(count)
-            let last = stretches[stretches.count - 1]
+            let last = stretches[stretches.count - 1].withoutChanges
+            stretches = []
             let end = max(last.end, changes.after ?? last.end)
             if unsent.readableBytes > 0 {
                 if turn?.takeUrgency() ?? true || missing != nil || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
@@ -67,13 +70,26 @@ extension MetadataService {
                 written = .now
             }
             (changes.after, changes.history, isAtEnd) = (end, last.history, last.isLast)
-            guard !Task.isCancelled else { throw GRPCStatus(.cancelled, "The call has ended.") }
+            KeptMemory.current.get()?.release()
+            guard !Task.isCancelled else { throw .cancelled }
             guard isAtEnd else { continue }
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
             var patience = min(interval - min(written?.millisecondsAgo ?? 0, interval), Watcher<Engine>.decisionMilliseconds)
             if unsent.readableBytes > 0 { patience = Turn.delayMilliseconds }
             await publication.wait(beyond: last.end.index, pace: pace, until: .now + .milliseconds(patience))
+        }
+    }
+
+    /// The next changes, with room for them and for the messages that are made of them.
+    private func keepNextChanges(_ request: ListChanges, mayShare: Bool, withBodies: Bool) async throws(GRPCStatus)
+        -> [EncodedChanges]
+    {
+        try await KeptMemory.keep(ifCancelled: GRPCStatus.cancelled) { () async throws(GRPCStatus) -> [EncodedChanges] in
+            try await nextChanges(request, mayShare: mayShare)
+        } byteCount: { stretches in
+            let byteCount = stretches.reduce(0) { $0 + $1.byteCount }
+            return 3 * byteCount + (withBodies && byteCount > 0 ? Self.contentsByteCount : 0)
         }
     }
 
@@ -84,6 +100,7 @@ extension MetadataService {
         {
             return changes
         }
+        try await KeptMemory.reserve(Self.pageByteCount, ifCancelled: GRPCStatus.cancelled)
         let page: ListChangesPage
         do throws(EngineError) { page = try await engine.listChanges(request) } catch {
             guard error.code == .changesExpired,

@@ -1,3 +1,4 @@
+import HTTP1Server
 import NIOCore
 import NIOHTTP2
 
@@ -39,7 +40,7 @@ final class GRPCCall: @unchecked Sendable {
     /// What the client may still send; nil: not known yet.
     var inputWindow: Int?
     /// Of a message that is longer than the stream's window.
-    var reservedByteCount = 0
+    var reservedByteCount = 0 { didSet { share.messages.hold(reservedByteCount - oldValue) } }
     /// The handler has it.
     var hasReadReserved = false
 
@@ -49,16 +50,60 @@ final class GRPCCall: @unchecked Sendable {
     /// Messages that are written together soon.
     var output = ByteBuffer()
     /// With those of `output`.
-    var unsentByteCount = 0
+    var unsentByteCount = 0 { didSet { countBuffers() } }
     /// When some of them left last, or the first came.
     var lastSent = NIODeadline.uptimeNanoseconds(0)
 
-    init(id: HTTP2StreamID, method: GRPCMethod?, context: GRPCContext, start: NIODeadline, messageByteCountMax: Int) {
+    // MARK: Memory
+
+    /// Roughly a call's headers, task and stream, and a short message.
+    static let overheadByteCount = 16 << 10
+
+    let share: AccountShare
+    /// Set when the handler has a task.
+    var memory: KeptMemory?
+    var openByteCount = 0 { didSet { share.calls.hold(openByteCount - oldValue) } }
+    /// The input that `openByteCount` covers.
+    var countedInputByteCount = 4 << 10
+    /// Of a unary call: what making its response may take, and then the response, which stays in memory until all of it has left.
+    var answerByteCount = 0 { didSet { countBuffers() } }
+    var isQueued = false
+    private var bufferByteCount = 0
+
+    init(
+        id: HTTP2StreamID, method: GRPCMethod?, context: GRPCContext, share: AccountShare, start: NIODeadline,
+        messageByteCountMax: Int
+    ) {
         self.id = id
         self.method = method
         self.context = context
+        self.share = share
         self.start = start
         input = GRPCMessageDecoder(messageByteCountMax: messageByteCountMax)
+    }
+
+    /// A handler may drop its promise.
+    deinit {
+        share.buffers.hold(-bufferByteCount)
+        share.messages.hold(-reservedByteCount)
+        share.calls.hold(-openByteCount)
+    }
+
+    /// Takes over bytes that `share.buffers` has granted for the response.
+    func adopt(_ byteCount: Int) {
+        bufferByteCount += byteCount
+        answerByteCount = byteCount
+    }
+
+    private func countBuffers() {
+        let byteCount = max(answerByteCount, unsentByteCount)
+        share.buffers.hold(byteCount - bufferByteCount)
+        bufferByteCount = byteCount
+    }
+
+    /// Whether a stream may make its next message. While memory is short, the last one must have left.
+    func mayWrite(below byteCountMax: Int) -> Bool {
+        unsentByteCount == 0 || unsentByteCount < byteCountMax && share.buffers.hasRoom(for: .piece)
     }
 
     func nextMessage() throws(GRPCStatus) -> ByteBuffer? {
@@ -76,6 +121,7 @@ final class GRPCCall: @unchecked Sendable {
 
     /// Whoever waits for the client learns that the call is over.
     func stopWaiting() {
+        if isQueued { share.buffers.withdraw(ObjectIdentifier(self)) }
         reader?.resume(returning: .failure(.cancelled))
         reader = nil
         writer?.resume(returning: .failure(.cancelled))
@@ -84,5 +130,5 @@ final class GRPCCall: @unchecked Sendable {
 }
 
 extension GRPCStatus {
-    static let cancelled = GRPCStatus(.cancelled, "The call has ended.")
+    package static let cancelled = GRPCStatus(.cancelled, "The call has ended.")
 }

@@ -20,12 +20,22 @@ extension GRPCConnection {
             end(call, .deadlineExceeded)
             return
         }
-        if let refusal = call.method?.shape?.refusal(of: message) { return end(call, refusal) }
+        var fieldCount = 0
+        if let refusal = call.method?.shape?.refusal(of: message, counting: &fieldCount) { return end(call, refusal) }
+        // The decoded message, and what a handler makes of it.
+        let decodedByteCount = 2 * message.readableBytes + 256 * fieldCount
         switch call.method?.handler {
         case .unary(let reply):
             call.phase = .running
+            let byteCount = decodedByteCount + (call.method?.answerByteCount?(message) ?? 0)
+            guard call.share.buffers.takeAtOnce(byteCount) else {
+                return enqueue(call, for: byteCount) { self.answer(call, reply(message, call.context)) }
+            }
+            call.adopt(byteCount)
             answer(call, reply(message, call.context))
-        case .serverStream(let respond): run(call) { try await respond(message, $0.context, $1) }
+        case .serverStream(let respond):
+            guard admit(call, adding: decodedByteCount) else { return }
+            run(call) { try await respond(message, $0.context, $1) }
         case .stream, nil: preconditionFailure("the handler takes one message")
         }
     }
@@ -58,11 +68,15 @@ extension GRPCConnection {
     func run(_ call: GRPCCall, _ body: @escaping @Sendable (GRPCCall, GRPCStream) async throws -> Void) {
         call.phase = .running
         handlerBegins(call)
+        let memory = KeptMemory(in: call.share)
+        call.memory = memory
         // Immediate: a handler that need not wait answers without a turn of the event loop.
         let task = Task.immediate(executorPreference: loop.executor) {
             var failure: (any Error)?
             do {
-                try await body(call, GRPCStream(connection: self, call: call))
+                try await KeptMemory.current.withValue(memory) {
+                    try await body(call, GRPCStream(connection: self, call: call))
+                }
             } catch {
                 failure = error
             }
@@ -82,17 +96,17 @@ extension GRPCConnection {
         watchDeadline(of: call)
     }
 
-    private func handlerBegins(_ call: GRPCCall) {
+    func handlerBegins(_ call: GRPCCall) {
         call.isHandlerAtWork = true
     }
 
-    private func handlerEnds(_ call: GRPCCall) {
+    func handlerEnds(_ call: GRPCCall) {
         guard call.isHandlerAtWork else { return }
         call.isHandlerAtWork = false
         call.task = nil
         if !call.isStreamOpen {
             strayHandlerCount -= 1
-            release(call)
+            retire(call)
         }
     }
 
@@ -102,6 +116,7 @@ extension GRPCConnection {
         guard call.phase == .running else { return }
         call.phase = .ended
         server.counters.countCall(.ok)
+        call.answerByteCount = message.bytes.readableBytes
         count(message, unsentOf: call)
         write(.headers(.init(headers: Self.headers)), on: call.id)
         write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
@@ -157,8 +172,7 @@ extension GRPCConnection {
             call.stopWaiting()
             call.task?.cancel()
         }
-        if call.isHandlerAtWork { strayHandlerCount += 1 } else { release(call) }
-        countHeld()
+        if call.isHandlerAtWork { strayHandlerCount += 1 } else { retire(call) }
         if calls.isEmpty { fallSilent() }
     }
 
@@ -175,7 +189,7 @@ extension GRPCConnection {
             call.output.writeImmutableBuffer(message.bytes)
         }
         flushSoon()
-        return call.unsentByteCount < server.limits.streamUnsentByteCountMax ? .success(()) : nil
+        return call.mayWrite(below: server.limits.streamUnsentByteCountMax) ? .success(()) : nil
     }
 
     /// - Parameter message: to be written before.
@@ -184,6 +198,8 @@ extension GRPCConnection {
             writer.resume(returning: result)
         } else if call.phase != .running {
             writer.resume(returning: .failure(.cancelled))
+        } else if call.unsentByteCount == 0 {
+            writer.resume(returning: .success(()))
         } else {
             precondition(call.writer == nil, "a stream is written by one task at a time")
             call.writer = writer
@@ -205,13 +221,12 @@ extension GRPCConnection {
         if call.unsentByteCount == 0 { call.lastSent = loop.now }
         call.unsentByteCount += message.bytes.readableBytes
         unsentByteCount += message.bytes.readableBytes
-        countHeld()
     }
 
     // MARK: Deadlines
 
     /// One timer for all calls: most are answered long before.
-    private func watchDeadline(of call: GRPCCall) {
+    func watchDeadline(of call: GRPCCall) {
         guard let deadline = call.context.deadline, call.phase == .running else { return }
         if let callTimer {
             guard deadline < callTimer.deadline else { return }

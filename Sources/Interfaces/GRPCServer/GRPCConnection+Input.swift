@@ -25,9 +25,10 @@ extension GRPCConnection {
             method = server.methods[head.path]
             deadline = head.timeout.map { .now() + $0 }
         }
+        let context = GRPCContext(headers: frame.headers, deadline: deadline, peer: identifiedPeer())
+        let (share, isAssigned) = self.share(for: method, context)
         let call = GRPCCall(
-            id: id, method: method,
-            context: GRPCContext(headers: frame.headers, deadline: deadline, peer: identifiedPeer()), start: loop.now,
+            id: id, method: method, context: context, share: share, start: loop.now,
             messageByteCountMax: server.limits.messageByteCountMax)
         calls[id] = call
         call.hasInputEnded = frame.endStream
@@ -35,6 +36,8 @@ extension GRPCConnection {
             refuse(call, refusal)
             return
         }
+        guard isAssigned else { return refuse(call, beyondShareOf: "connections") }
+        guard admit(call, adding: GRPCCall.overheadByteCount) else { return }
         switch method?.handler {
         case nil: end(call, GRPCStatus(.unimplemented, "The server has no such method."))
         case .stream(let respond): run(call) { try await respond($0.context, $1) }
@@ -44,6 +47,7 @@ extension GRPCConnection {
 
     func receive(_ bytes: ByteBuffer, isLast: Bool, for call: GRPCCall) {
         call.hasInputEnded = call.hasInputEnded || isLast
+        guard admit(call, receiving: bytes) else { return }
         switch call.phase {
         case .receiving:
             if bytes.readableBytes > 0 { call.input.feed(bytes) }
@@ -126,10 +130,9 @@ extension GRPCConnection {
         guard messageByteCount <= server.limits.messageByteCountMax + GRPCMessageDecoder.prefixByteCount else { return }
         let pendingByteCount = call.input.unreadByteCount + window
         if isAwaitingRoom(call) {
-            guard findsRoom(for: messageByteCount) else { return }
+            guard findsRoom(for: messageByteCount, of: call) else { return }
             call.reservedByteCount = messageByteCount
             reservedByteCount += messageByteCount
-            countHeld()
         }
         let missing = max(streamWindow, messageByteCount) - pendingByteCount
         guard missing >= streamWindow / 2 || pendingByteCount < messageByteCount else { return }
@@ -149,7 +152,6 @@ extension GRPCConnection {
         reservedByteCount -= call.reservedByteCount
         call.reservedByteCount = 0
         call.hasReadReserved = false
-        countHeld()
     }
 }
 

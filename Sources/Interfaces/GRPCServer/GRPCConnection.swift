@@ -65,8 +65,8 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     /// Of messages that are longer than their stream's window.
     var reservedByteCount = 0
     var unsentByteCount = 0
-    /// What the budget of all connections has been told of.
-    private var heldByteCount = 0
+    /// Saves authenticating each call twice. It decides only whose memory a call takes.
+    var lastCaller: (authorization: String, share: AccountShare)?
     var isAwaitingRoom = false
 
     /// Frames are coming in: they are answered together when all have been looked at.
@@ -87,7 +87,6 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
 
     /// A handler may be at work for a client that has left. It refers to the connection, which keeps its place until then.
     deinit {
-        place.client.hold(-heldByteCount)
         place.leave()
     }
 
@@ -227,37 +226,6 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
         context?.flush()
     }
 
-    // MARK: The budget
-
-    /// Tells the budget how much is held for the client now. Small change does not matter.
-    func countHeld() {
-        let byteCount = reservedByteCount + unsentByteCount
-        guard abs(byteCount - heldByteCount) >= 64 << 10 || byteCount == 0 && heldByteCount > 0 else { return }
-        place.client.hold(byteCount - heldByteCount)
-        heldByteCount = byteCount
-    }
-
-    /// Whether a long message may come. If not, it is asked again when there may be room.
-    func findsRoom(for byteCount: Int) -> Bool {
-        let isFirst = reservedByteCount == 0
-        if isFirst || reservedByteCount + byteCount <= server.limits.heldByteCountMaxPerConnection,
-            place.client.hasRoom(for: .request, besides: heldByteCount)
-        {
-            return true
-        }
-        if !isAwaitingRoom {
-            isAwaitingRoom = true
-            loop.awaitRoom(self)
-        }
-        return false
-    }
-
-    func offerRoom() {
-        isAwaitingRoom = false
-        for call in calls.values { refillWindow(of: call) }
-        flushSoon()
-    }
-
     /// At once where the caller is on the connection's event loop.
     func onLoop(_ body: @escaping @Sendable () -> Void) {
         if loop.eventLoop.inEventLoop { body() } else { loop.inbox.execute(body) }
@@ -273,8 +241,7 @@ extension GRPCConnection: NIOHTTP2FrameDelegate {
             call.unsentByteCount -= data.data.readableBytes
             call.lastSent = loop.now
             unsentByteCount -= data.data.readableBytes
-            countHeld()
-            if call.unsentByteCount <= server.limits.streamUnsentByteCountMax / 2, let writer = call.writer {
+            if let writer = call.writer, call.mayWrite(below: server.limits.streamUnsentByteCountMax / 2) {
                 call.writer = nil
                 server.resume(writer)
             }

@@ -26,9 +26,11 @@ package struct GRPCEncodedMessage: Sendable {
 
 extension Message {
     /// Of the bytes as they came, without a copy.
-    package init(decoding bytes: ByteBuffer) throws(GRPCStatus) {
+    package init(decoding bytes: ByteBuffer, droppingUnknownFields: Bool = false) throws(GRPCStatus) {
+        var options = BinaryDecodingOptions()
+        options.discardUnknownFields = droppingUnknownFields
         do {
-            try self.init(serializedBytes: ReceivedBytes(buffer: bytes))
+            try self.init(serializedBytes: ReceivedBytes(buffer: bytes), options: options)
         } catch {
             throw GRPCStatus(.internal, "The message could not be decoded.")
         }

@@ -72,10 +72,13 @@ struct GRPCMessageShape: Sendable {
         }
     }
 
+    /// - Parameter count: 0 at first, and then the number of fields. That of a short message is estimated.
     /// - Returns: nil: the message may be decoded.
-    func refusal(of message: ByteBuffer) -> GRPCStatus? {
-        var count = 0
-        if message.readableBytes <= Self.shortByteCountMax { return nil }
+    func refusal(of message: ByteBuffer, counting count: inout Int) -> GRPCStatus? {
+        if message.readableBytes <= Self.shortByteCountMax {
+            count = message.readableBytes / 8
+            return nil
+        }
         if fields.isEmpty { return GRPCStatus(.invalidArgument, "This call accepts at most \(Self.shortByteCountMax) bytes.") }
         if fits(message, &count) { return nil }
         return GRPCStatus(
@@ -132,6 +135,19 @@ struct GRPCMessageShape: Sendable {
 }
 
 extension ByteBuffer {
+    /// False if the message certainly has no field at this path of numbers. Meant for messages that hold only other messages.
+    func mayHaveField(at path: ArraySlice<UInt64>) -> Bool {
+        guard let number = path.first else { return true }
+        var rest = self
+        while rest.readableBytes > 0 {
+            guard let tag = rest.readVarint(), tag & 7 == 2, let length = rest.readVarint(),
+                let value = rest.readSlice(length: Int(clamping: length))
+            else { return true }
+            if tag >> 3 == number, value.mayHaveField(at: path.dropFirst()) { return true }
+        }
+        return false
+    }
+
     /// Nil: it is cut short, or longer than ten bytes.
     fileprivate mutating func readVarint() -> UInt64? {
         var value: UInt64 = 0

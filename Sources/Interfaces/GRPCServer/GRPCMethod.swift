@@ -1,3 +1,4 @@
+import HTTP1Server
 import NIOCore
 package import SwiftProtobuf
 
@@ -22,15 +23,17 @@ package struct GRPCService: Sendable {
     /// - Parameters:
     ///   - descriptorSet: as of `GRPCReflection`. It tells what a request may cost to decode.
     ///   - onFailure: is told of each call that ends with an error, on its event loop.
+    ///   - account: whose memory a call takes, as its `authorization` header proves. Nil: the caller is not known.
     /// - Throws: if the descriptors cannot be read.
     package init(
         name: String, descriptorSet: String, onFailure: @escaping @Sendable (GRPCStatus, GRPCContext) -> Void,
-        methods: [String: GRPCMethod]
+        account: @escaping @Sendable (GRPCContext) -> String? = { _ in nil }, methods: [String: GRPCMethod]
     ) throws {
         self.init(name: name, methods: methods)
         for (method, shape) in try GRPCMessageShape.ofMethods(of: name, in: descriptorSet) {
             self.methods[method]?.shape = shape
             self.methods[method]?.onFailure = onFailure
+            self.methods[method]?.account = account
         }
     }
 }
@@ -52,6 +55,18 @@ package struct GRPCMethod: Sendable {
     fileprivate(set) var onFailure: (@Sendable (GRPCStatus, GRPCContext) -> Void)?
     /// See `endless`.
     private(set) var isEndless = false
+    private(set) var isUpload = false
+    fileprivate(set) var account: (@Sendable (GRPCContext) -> String?)?
+    /// What a unary call with this message reserves for its response. Nil: the response is no larger than the request.
+    private(set) var answerByteCount: (@Sendable (ByteBuffer) -> Int)?
+
+    /// The same unary method, whose calls start only when so many bytes are reserved for making the response.
+    /// - Parameter path: field numbers. Only requests that have this field reserve anything.
+    package func reserving(_ byteCount: Int, ifField path: [UInt64] = []) -> GRPCMethod {
+        var method = self
+        method.answerByteCount = { $0.mayHaveField(at: path[...]) ? byteCount : 0 }
+        return method
+    }
 
     /// The same method, whose calls go on until the client leaves, as those of a watch. A server that stops ends them first, with UNAVAILABLE,
     /// instead of waiting for them.
@@ -93,9 +108,10 @@ package struct GRPCMethod: Sendable {
     ) -> GRPCMethod {
         GRPCMethod(
             handler: .stream { context, stream in
+                try await KeptMemory.reserve(KeptMemory.transferByteCount, ifCancelled: GRPCStatus.cancelled)
                 let response = try await respond(GRPCRequestReader(stream: stream), context)
                 try await GRPCResponseWriter(stream: stream).write(response)
-            })
+            }, isUpload: true)
     }
 
     /// Many messages, many responses, in any order.

@@ -1,4 +1,4 @@
-import HTTP1Server
+package import HTTP1Server
 package import NIOSSL
 
 /// How a gRPC server listens and what it tolerates.
@@ -36,8 +36,8 @@ package struct GRPCServerLimits: Sendable {
     package var streamWindowByteCount = 64 << 10
     /// Of such longer messages on one connection. Beyond them the next waits at its client. At least one message fits.
     package var heldByteCountMaxPerConnection = 16 << 20
-    /// Of such longer messages, and of responses that are not sent, on all connections.
-    package var heldByteCountMax = 256 << 20
+    /// Shared with other servers. Nil: the server has its own, of the default size.
+    package var budget: HTTPBufferBudget?
     /// A streaming handler suspends when so many bytes of its call wait for the client.
     package var streamUnsentByteCountMax = 64 << 10
     /// With so many bytes of responses waiting for a client, its further calls are refused: it does not read.
@@ -84,7 +84,7 @@ extension GRPCServerLimits {
         var limits = HTTPServerLimits()
         limits.connectionCountMax = connectionCountMax
         limits.connectionCountMaxPerAddress = connectionCountMaxPerAddress
-        limits.heldByteCountMax = heldByteCountMax
+        limits.budget = budget
         return limits
     }
 }

@@ -20,8 +20,11 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
     }
 
     private func decode(_ bytes: ByteBuffer) throws(GRPCStatus) -> Request {
-        if let refusal = stream.call.method?.shape?.refusal(of: bytes) { throw refusal }
-        return try Request(decoding: bytes)
+        var fieldCount = 0
+        if let refusal = stream.call.method?.shape?.refusal(of: bytes, counting: &fieldCount) { throw refusal }
+        // Handlers keep the first message of a stream after its room has been given back.
+        let isLong = bytes.readableBytes > stream.connection.server.limits.streamWindowByteCount
+        return try Request(decoding: bytes, droppingUnknownFields: isLong)
     }
 }
 

@@ -46,7 +46,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
 
     private let limits: HTTPServerLimits
     private let counters: HTTPServerCounters
-    private let client: HTTPClientShare
+    /// Whose share the next responses count against.
+    var client: MemoryShare
     private var context: ChannelHandlerContext?
     private var mode = Mode.head
     private var held = ByteBuffer()
@@ -76,7 +77,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
     private var lineCount = 0
     private var headersByteCount = 0
 
-    init(limits: HTTPServerLimits, counters: HTTPServerCounters, client: HTTPClientShare) {
+    init(limits: HTTPServerLimits, counters: HTTPServerCounters, client: MemoryShare) {
         self.limits = limits
         self.counters = counters
         self.client = client
@@ -253,9 +254,9 @@ final class HTTPByteGuard: ChannelInboundHandler {
         unsentByteCount += byteCount
         client.hold(byteCount)
         let promise = promise ?? context.eventLoop.makePromise()
-        promise.futureResult.assumeIsolated().whenComplete { _ in
+        promise.futureResult.assumeIsolated().whenComplete { [client] _ in
             self.unsentByteCount -= byteCount
-            self.client.hold(-byteCount)
+            client.hold(-byteCount)
         }
         context.write(wrapOutboundOut(bytes), promise: promise)
     }

@@ -46,8 +46,8 @@ extension HTTPConnection {
     func cutOff() { closeNow() }
 
     func checkTimeouts(now: NIODeadline) {
-        // What is held for a client that finds no room is what keeps others of its address waiting.
-        let isHurried = !place.client.hasRoom(for: .piece)
+        // What is held for a client that finds no room is what keeps its other requests waiting.
+        let isHurried = !share.hasRoom(for: .piece)
         if isReadTooSlowly(now: now, isHurried: isHurried) {
             loop.counters.timeouts.increment()
             closeNow()
@@ -56,7 +56,7 @@ extension HTTPConnection {
         switch phase {
         case .awaitingHead:
             guard now >= deadline else { return }
-            guard place.client.hasRoom(for: .request) else {
+            guard addressShare.hasRoom(for: .request) else {
                 // The client cannot be blamed for what the server does not read.
                 deadline = loop.deadline(after: server.timeouts.head)
                 return

@@ -6,7 +6,8 @@ extension HTTPConnection {
     func receive(_ head: HTTPRequestHead) {
         // What the decoder had in hand when an earlier part was refused.
         guard phase == .awaitingHead else { return }
-        guard findsRoom(for: .request) else { return park(head) }
+        guard findsRoomForHead() else { return park(head) }
+        charge(.address)
         isHeadTimed = false
         guard let head = HTTPRequestHeadFields(head) else {
             refuse(.malformedRequest)
@@ -19,7 +20,7 @@ extension HTTPConnection {
         bodyWindow = HTTPByteWindow(start: loop.now, byteCount: 0)
         input.expectBody(head.framing)
         if case .length(let byteCount) = head.framing,
-            byteCount == 0 || (byteCount <= UInt64(server.limits.collectedBodyByteCountMax) && head.expectation == .none)
+            byteCount == 0 || (head.expectation == .none && collects(byteCount))
         {
             // Nothing is to come, but a client that expects an interim response may take a final one that arrives without it
             // for the answer to its next request on this connection (botocore does).
@@ -35,6 +36,12 @@ extension HTTPConnection {
             framing: head.framing,
             awaitsInterimResponse: head.expectation == .interimResponse && input.heldByteCount == 0)
         start(head, body: .streamed(HTTPConnectionBody(connection: self, exchangeNumber: exchange.number + 1)))
+    }
+
+    private func collects(_ byteCount: UInt64) -> Bool {
+        guard byteCount <= UInt64(server.limits.collectedBodyByteCountMax) else { return false }
+        if byteCount <= UInt64(server.limits.alwaysCollectedByteCountMax) { return true }
+        return addressShare.holdsLittle && (account?.buffers.hasRoom(for: .request) ?? true)
     }
 
     func receiveBody(_ bytes: ByteBuffer) {
@@ -120,6 +127,7 @@ extension HTTPConnection {
             method: head.method, target: head.target, headers: head.headers, body: body, remoteAddress: remoteAddress,
             isSecure: isSecure, peerCertificate: isSecure ? certificateOfPeer() : nil, eventLoop: loop.eventLoop)
         request.tlsVersion = tlsVersion
+        request.room = HTTPRequestRoom(connection: self)
         answer(server.handler.reply(to: request), number: number)
     }
 
@@ -135,9 +143,11 @@ extension HTTPConnection {
             }
             promise(HTTPReplyPromise { self.answerSoon($0, number: number) })
         case .later(let producedByteCount, let produce):
+            let memory = keptMemory()
             // Immediate: a handler that need not wait answers without a turn of the event loop.
             let task = Task.immediate(executorPreference: loop.executor) {
-                await self.serve(number: number, produce)
+                await KeptMemory.current.withValue(memory) { await self.serve(number: number, produce) }
+                memory?.release()
             }
             if phase == .responding, exchange.number == number {
                 exchange.task = task

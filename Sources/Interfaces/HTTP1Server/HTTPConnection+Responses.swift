@@ -175,9 +175,12 @@ extension HTTPConnection {
     ///
     /// - Parameter keepsPace: all but the last piece has left.
     func resumeWriter(keepsPace: Bool = false) {
-        guard let writer = exchange.writer, isWritable || keepsPace, findsRoom(for: .piece) else { return }
+        guard let writer = exchange.writer, isWritable || keepsPace else { return }
+        // Kept memory includes one small piece. Those who wait for that memory may hold all other room.
+        let hasRoom = findsRoom(for: .piece)
+        guard hasRoom || exchange.keepsMemory && input.unsentByteCount == 0 else { return }
         // As much as the client takes in a moment: of who is slow, less is held.
-        let isFast = NIODeadline.now() - exchange.pieceStart < .milliseconds(100)
+        let isFast = hasRoom && NIODeadline.now() - exchange.pieceStart < .milliseconds(100)
         exchange.pieceByteCount = isFast ? HTTPResponsePiece.byteCountMax : HTTPResponsePiece.firstByteCountMax
         exchange.producedByteCount = exchange.pieceByteCount
         countHeld()
@@ -203,6 +206,7 @@ extension HTTPConnection {
         // From here on, what is left of this request's body stream and writer is stale.
         exchange.number += 1
         exchange.task = nil
+        if exchange.memory != nil { exchange.memory = nil }
         exchange.response = .none
         exchange.collectedByteCount = 0
         exchange.reservedByteCount = 0

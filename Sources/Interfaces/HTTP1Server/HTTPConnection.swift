@@ -41,6 +41,15 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
         case closed
     }
 
+    /// Whose share the connection's bytes count against.
+    enum Payer {
+        /// From a request's head until it is authenticated. A proxy uses one connection for many accounts.
+        case address
+        /// The account's pool of calls, until it has room for the request.
+        case waiting
+        case account
+    }
+
     let server: HTTPServerPart
     let loop: ServerLoop
     let input: HTTPByteGuard
@@ -48,6 +57,10 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     /// Known from the first request on.
     var tlsVersion: TLSProtocolVersion?
     let place: HTTPPlace
+    let addressShare: MemoryShare
+    /// Of the last authenticated request.
+    var account: AccountShare?
+    private(set) var payer = Payer.address
 
     var context: ChannelHandlerContext?
     var phase = Phase.awaitingHead
@@ -90,13 +103,14 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
         self.input = input
         self.isSecure = isSecure
         self.place = place
+        addressShare = place.client.buffers
         deadline = loop.deadline(after: server.timeouts.head)
     }
 
     /// A handler may be at work for a client that has left, and has its request in memory meanwhile. It refers to the connection, which
     /// keeps its place and what is held for it until then.
     deinit {
-        place.client.hold(-heldByteCount)
+        share.hold(-heldByteCount)
         place.leave()
     }
 
@@ -202,15 +216,21 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     /// Something that the present phase waits for can only come from the client.
     private var wantsInput: Bool {
         switch phase {
-        case .awaitingHead: isWritable && parked == nil && findsRoom(for: .request)
+        case .awaitingHead: isWritable && parked == nil && findsRoomForHead()
         // Its room is counted.
         case .collecting: isWritable
         case .responding:
             (exchange.body?.wantsInput(limits: server.limits) ?? (input.heldByteCount == 0)) && exchange.reservation == nil
-                && (exchange.reservedByteCount > 0 || findsRoom(for: .piece))
+                && (exchange.reservedByteCount > 0 || findsRoom(for: .piece) || handlerTakesInput())
         case .draining, .lingering: true
         case .closing, .closed: false
         }
+    }
+
+    /// Input for a handler that waits for it and has memory of its own needs no other room, which uploads behind it may hold.
+    private func handlerTakesInput() -> Bool {
+        guard exchange.body?.hasReader == true, let memory = keptMemory() else { return false }
+        return memory.reserveAtOnce(KeptMemory.transferByteCount)
     }
 
     func readIfWanted() {
@@ -221,7 +241,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
 
     /// Lets the next head pass, unless the client does not read its responses or too much is held already.
     func admitHead() {
-        if phase == .awaitingHead, isWritable, parked == nil, findsRoom(for: .request) {
+        if phase == .awaitingHead, isWritable, parked == nil, findsRoomForHead() {
             input.expectHead()
         }
         takeInput()
@@ -255,17 +275,38 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
 
     // MARK: The budget
 
+    var share: MemoryShare {
+        guard payer != .address, let account else { return addressShare }
+        return payer == .account ? account.buffers : account.calls
+    }
+
+    @inline(__always)
+    func charge(_ payer: Payer) {
+        if heldByteCount > 0 { share.hold(-heldByteCount) }
+        self.payer = payer
+        if heldByteCount > 0 { share.hold(heldByteCount) }
+    }
+
     /// Tells the budget how much is held for the client now.
     func countHeld() {
         let byteCount = phase == .closed ? 0 : input.heldByteCount + exchange.heldByteCount
         guard byteCount != heldByteCount else { return }
-        place.client.hold(byteCount - heldByteCount)
+        share.hold(byteCount - heldByteCount)
         heldByteCount = byteCount
     }
 
     /// Whether more may be held for the client. If not, the connection goes on by itself when there is room.
     func findsRoom(for use: HTTPBufferUse) -> Bool {
-        if place.client.hasRoom(for: use, besides: heldByteCount) { return true }
+        if payer == .waiting, let account { return account.buffers.hasRoom(for: use) || awaitRoom() }
+        return share.hasRoom(for: use, besides: heldByteCount) || awaitRoom()
+    }
+
+    func findsRoomForHead() -> Bool {
+        addressShare.hasRoom(for: .request, besides: payer == .address ? heldByteCount : 0) || awaitRoom()
+    }
+
+    /// - Returns: false.
+    private func awaitRoom() -> Bool {
         if !isAwaitingRoom {
             isAwaitingRoom = true
             loop.awaitRoom(self)

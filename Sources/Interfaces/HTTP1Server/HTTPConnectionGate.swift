@@ -15,6 +15,9 @@ final class HTTPConnectionGate: Sendable {
         var clients: [ClientAddress: HTTPClientShare] = [:]
         var taken: [HTTPPlace] = []
         var positions: [ObjectIdentifier: Int] = [:]
+        /// The account that used each place last, and how many places each account has.
+        var accounts: [ObjectIdentifier: String] = [:]
+        var accountCounts: [String: Int] = [:]
         var refusedCount = 0
         /// Grows by the golden ratio: where it points is spread evenly over the list.
         var spread: UInt32 = 0
@@ -22,23 +25,27 @@ final class HTTPConnectionGate: Sendable {
 
     let limits: HTTPServerLimits
     private let budget: HTTPBufferBudget
+    private let held = HTTPBufferBudget.Count()
     private let places = Mutex(Places())
 
     init(limits: HTTPServerLimits) {
         self.limits = limits
-        budget = HTTPBufferBudget(byteCountMax: limits.heldByteCountMax)
+        budget = limits.budget ?? HTTPBufferBudget(byteCountMax: limits.heldByteCountMax)
     }
 
-    var heldByteCount: Int { budget.heldByteCount.load(ordering: .relaxed) }
+    var heldByteCount: Int { held.bytes.load(ordering: .relaxed) }
 
     /// - Returns: nil when even those that get `503` are many: it is to be closed at once.
     func admit(_ channel: any Channel) -> HTTPPlace? {
         let address = ClientAddress(channel.remoteAddress)
         let (place, evicted) = places.withLock { places -> (HTTPPlace?, HTTPPlace?) in
-            let client = places.clients[address] ?? HTTPClientShare(address: address, budget: budget)
+            let client = places.clients[address] ?? HTTPClientShare(address: address, budget: budget, server: held)
             let connectionCount = client.connectionCount.load(ordering: .relaxed)
             var evicted: HTTPPlace?
-            var isAdmitted = connectionCount < limits.connectionCountMaxPerAddress
+            // An address that may have all places, such as a proxy's, evicts its own silent connections.
+            var isAdmitted =
+                connectionCount < limits.connectionCountMaxPerAddress
+                || limits.connectionCountMaxPerAddress >= limits.connectionCountMax
             if isAdmitted, places.taken.count >= limits.connectionCountMax {
                 // Those that make way keep their places until they are closed: they must not become many.
                 let isCrowded =
@@ -71,8 +78,23 @@ final class HTTPConnectionGate: Sendable {
         connectionCountMax + 2 * surplusCountMax(connectionCountMax)
     }
 
+    /// A busy connection is never evicted, so an account must leave a quarter of the places to the others.
+    fileprivate func assign(_ place: HTTPPlace, to account: String) -> Bool {
+        let (id, countMax) = (ObjectIdentifier(place), limits.connectionCountMax - limits.connectionCountMax / 4)
+        return places.withLock { places in
+            if places.accounts[id] == account { return true }
+            guard places.accountCounts[account, default: 0] < countMax else { return false }
+            if let former = places.accounts.updateValue(account, forKey: id) { places.accountCounts[former, default: 1] -= 1 }
+            places.accountCounts[account, default: 0] += 1
+            return true
+        }
+    }
+
     fileprivate func leave(_ place: HTTPPlace) {
         places.withLock { places in
+            if let account = places.accounts.removeValue(forKey: ObjectIdentifier(place)) {
+                places.accountCounts[account, default: 1] -= 1
+            }
             guard let position = places.positions.removeValue(forKey: ObjectIdentifier(place)) else {
                 places.refusedCount -= 1
                 return
@@ -139,6 +161,9 @@ package final class HTTPPlace: Sendable {
     package func speak() {
         silence.store(.max, ordering: .relaxed)
     }
+
+    /// Counts the connection as one of this account. - Returns: false if the account has too many.
+    package func assign(to account: String) -> Bool { gate.assign(self, to: account) }
 
     /// By the connection, once: it is closed, and its handler has ended. One that was to make way keeps its place until then.
     package func leave() { gate.leave(self) }

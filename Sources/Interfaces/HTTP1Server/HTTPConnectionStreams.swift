@@ -6,9 +6,14 @@ struct HTTPConnectionBody: HTTPBodyStream {
     let exchangeNumber: UInt64
 
     func next() async throws(HTTPBodyError) -> ByteBuffer? {
-        try await withCheckedContinuation { reader in
+        let bytes: ByteBuffer? = try await withCheckedContinuation { reader in
             connection.onLoop { connection.pullBody(number: exchangeNumber, reader: reader) }
         }.get()
+        let memory = await withCheckedContinuation { (caller: CheckedContinuation<KeptMemory?, Never>) in
+            connection.onLoop { caller.resume(returning: connection.memoryForBody(number: exchangeNumber)) }
+        }
+        if await memory?.reserve(KeptMemory.transferByteCount) == false { throw .connectionClosed }
+        return bytes
     }
 
     func reserve(_ byteCount: Int) async throws(HTTPBodyError) {
@@ -69,6 +74,14 @@ extension HTTPConnection {
         readIfWanted()
     }
 
+    /// Nil: the handler needs no room to take more of the body.
+    fileprivate func memoryForBody(number: UInt64) -> KeptMemory? {
+        guard exchange.number == number, exchange.reservedByteCount == 0, exchange.body?.fillsBuffers == true else {
+            return nil
+        }
+        return keptMemory()
+    }
+
     /// All at once: readers that had some room and waited for more would wait for one another.
     func reserve(_ byteCount: Int, number: UInt64, reader: CheckedContinuation<Result<Void, HTTPBodyError>, Never>) {
         guard exchange.number == number, exchange.body != nil else {
@@ -81,9 +94,11 @@ extension HTTPConnection {
     }
 
     func grantReservation() {
-        guard let reservation = exchange.reservation, findsRoom(for: .request) else { return }
+        // A request that has entered its account's share holds room already, and must not wait for more.
+        guard let reservation = exchange.reservation, payer == .account || findsRoom(for: .request) else { return }
+        if payer == .waiting { charge(.account) }
         exchange.reservation = nil
-        exchange.reservedByteCount = reservation.byteCount
+        exchange.reservedByteCount += reservation.byteCount
         countHeld()
         reservation.reader(.success(()))
     }

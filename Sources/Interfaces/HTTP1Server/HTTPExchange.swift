@@ -28,6 +28,8 @@ struct HTTPExchange {
         var byteCount: Int
         var reader: (Result<Void, HTTPBodyError>) -> Void
     }
+    var memory: KeptMemory?
+    var keepsMemory: Bool { (memory?.byteCount ?? 0) > 0 }
     /// What the handler is making of the response and has not written.
     var producedByteCount = 0
     /// What a producer was told last of how large its next piece may be.
@@ -62,6 +64,7 @@ final class HTTPStreamedBody {
     private(set) var remainingByteCount: UInt64?
     private var chunks = CircularBuffer<ByteBuffer>()
     private(set) var bufferedByteCount = 0
+    private var receivedByteCount: UInt64 = 0
     private(set) var isComplete = false
     private var failure: HTTPBodyError?
     private var reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>?
@@ -77,6 +80,12 @@ final class HTTPStreamedBody {
     }
 
     var hasFailed: Bool { failure != nil }
+    var hasReader: Bool { reader != nil }
+    /// A long body has begun to fill its handler's buffers. One that only trickles in holds too little to count.
+    var fillsBuffers: Bool {
+        guard !isComplete, receivedByteCount >= 32 << 10 else { return false }
+        return remainingByteCount.map { receivedByteCount + $0 > 256 << 10 } ?? true
+    }
 
     func wantsInput(limits: HTTPServerLimits) -> Bool {
         !isComplete && failure == nil && !awaitsInterimResponse && bufferedByteCount < limits.streamedBodyBufferByteCountMax
@@ -86,6 +95,7 @@ final class HTTPStreamedBody {
         pass(bytes)
         guard failure == nil else { return }
         bufferedByteCount += bytes.readableBytes
+        receivedByteCount += UInt64(bytes.readableBytes)
         // A body in tiny chunks must not become as many buffers.
         if bytes.readableBytes < 1024, let last = chunks.indices.last {
             // In place: to write through the subscript would copy the buffer each time.

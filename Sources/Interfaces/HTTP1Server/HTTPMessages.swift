@@ -16,6 +16,8 @@ package struct HTTPRequest: Sendable {
     package var peerCertificate: String?
     /// The loop of the connection, on which the handler runs.
     package var eventLoop: any EventLoop
+    /// Nil: the request has not come from a server.
+    package var room: HTTPRequestRoom?
 
     package init(
         method: HTTPMethod, target: String, headers: HTTPHeaders, body: HTTPRequestBody,

@@ -43,7 +43,7 @@ package final class HTTPServerPart: ServerPart, @unchecked Sendable {
     package func connect(
         _ channel: any Channel, tls: NIOSSLServerHandler?, place: HTTPPlace
     ) throws -> any ServedConnection {
-        let input = HTTPByteGuard(limits: limits, counters: counters, client: place.client)
+        let input = HTTPByteGuard(limits: limits, counters: counters, client: place.client.buffers)
         let connection = HTTPConnection(server: self, input: input, isSecure: tls != nil, place: place)
         // It reads when it wants to.
         try channel.syncOptions?.setOption(.autoRead, value: false)

@@ -42,6 +42,11 @@ package struct HTTPServerLimits: Sendable {
     /// Bytes held for all clients together (see `HTTPBufferBudget`). Beyond them nothing new is read or produced until some
     /// have left.
     package var heldByteCountMax = 256 << 20
+    /// A budget that is shared with other servers, in place of `heldByteCountMax`.
+    package var budget: HTTPBufferBudget?
+    /// When memory is short, only bodies up to this size are collected. The others are streamed, so that the handler can say whose
+    /// they are before they take any.
+    package var alwaysCollectedByteCountMax = Int.max
 
     package init() {}
 }

@@ -56,6 +56,9 @@ extension ListObjectsPage {
 }
 
 extension ObjectInfo {
+    /// Roughly what a reader keeps in memory of the version's parts. Nil if that is too little to count.
+    package var largeRecordByteCount: Int? { parts.count > 64 ? 256 * parts.count : nil }
+
     /// - Throws: `InvalidObjectState` for an object whose bytes another store keeps.
     package func requireBytes() throws(S3Error) {
         guard isExternal else { return }

@@ -2,6 +2,21 @@ import HTTP1Server
 import Telemetry
 
 extension PrometheusMetricsFactory {
+    func registerClientMemory(_ budget: HTTPBufferBudget) {
+        registerCollector {
+            var samples: [MetricSample] = HTTPBufferBudget.Purpose.allCases.map { purpose in
+                .gauge(
+                    "client_memory_bytes", "Memory held or reserved for S3 and gRPC clients, by pool.",
+                    budget.heldByteCount(for: purpose), labels: [("pool", purpose.rawValue)])
+            }
+            samples.append(
+                .counter(
+                    "account_refusals", "Requests refused because their account had too many connections or open calls.",
+                    budget.refusalCount))
+            return samples
+        }
+    }
+
     /// Exports an HTTP server's own counters, labelled with its name.
     func registerHTTPServer(_ name: String, statistics: @escaping @Sendable () -> HTTPServerStatistics) {
         registerCollector {

@@ -56,12 +56,15 @@ private struct Node: Service {
     private var logger: Logger { server.logger }
     private let engineConfiguration: EngineConfiguration
     private let connections: ConnectionLimits
+    /// For S3 and gRPC together. The administration has its own, so that operators get through when this is used up.
+    private let budget: HTTPBufferBudget
     private let recovery: Recovery
 
     init(server: Server) {
         self.server = server
         engineConfiguration = EngineConfiguration(server.configuration, logger: server.logger)
         connections = ConnectionLimits(budgeting: server.configuration, server.logger)
+        budget = HTTPBufferBudget(byteCountMax: server.configuration.s3.limits.bufferBytesMax)
         recovery = Recovery(
             server.restart, probe: ResourceProbe(engineConfiguration), configurationFault: server.configurationFault,
             logger: server.logger)
@@ -156,6 +159,7 @@ private struct Node: Service {
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
         let (admin, console) = try administration(backend, access, history, status, on: loops)
         server.metrics.registerHTTPServer("s3") { s3.statistics }
+        server.metrics.registerClientMemory(budget)
         let grpc = try grpcServer(backend, on: loops)
 
         try await ending(with: {
@@ -375,7 +379,7 @@ extension Node {
         var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: try configuration.tls?.load())
         grpc.limits.connectionCountMax = connections.grpc
         grpc.limits.connectionCountMaxPerAddress = limits.connectionCountMaxPerAddress
-        grpc.limits.heldByteCountMax = limits.bufferBytesMax
+        grpc.limits.budget = budget
         // A transaction with all the bodies that it may have, and as much again of what is said of them.
         grpc.limits.messageByteCountMax = 2 * MetadataOperation.transactionByteCountMax
         let shared = backend.s3Handler
@@ -402,7 +406,8 @@ extension Node {
         http.limits.headerCountMax = s3.limits.headerCountMax
         http.limits.connectionCountMax = connections.s3
         http.limits.connectionCountMaxPerAddress = s3.limits.connectionCountMaxPerAddress
-        http.limits.heldByteCountMax = s3.limits.bufferBytesMax
+        http.limits.budget = budget
+        http.limits.alwaysCollectedByteCountMax = 16 << 10
         http.timeouts.head = .seconds(s3.limits.headTimeoutSeconds)
         http.timeouts.idle = .seconds(s3.limits.idleTimeoutSeconds)
         http.timeouts.sendWindow = .seconds(s3.limits.readTimeoutSeconds)

@@ -39,6 +39,11 @@ extension AccessAuthority {
 }
 
 extension S3Error {
+    package static let beyondShare = S3Error(
+        "SlowDown", .serviceUnavailable,
+        "Your account has too many connections or waiting requests on this node. Nothing was changed.",
+        headers: [Detail("Retry-After", "1")])
+
     package static let throttled = S3Error(
         "SlowDown", .serviceUnavailable,
         "The server is overloaded, and your requests exceed your share. Nothing was changed. Please reduce your request rate.",

@@ -1,6 +1,7 @@
 import Authorization
 import Fairness
 import HTTP1Server
+import MetadataState
 import NIOHTTP1
 import SharedOperations
 import TextFormats
@@ -29,6 +30,7 @@ extension S3Service {
         try await engine.awaitNewest()
         let admitted = try AdmittedRequest(
             fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
+        if await request.room?.admit(as: admitted.request.identity.owner.canonicalID) == false { throw .beyondShare }
         return try await authority.inTurn(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
             () async throws(S3Error) -> HTTPResponse in
             var put = admitted.request

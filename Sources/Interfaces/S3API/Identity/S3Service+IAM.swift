@@ -4,6 +4,7 @@ import Crypto
 package import HTTP1Server
 import IAM
 import Logging
+import MetadataState
 import NIOCore
 import NIOHTTP1
 import SharedOperations
@@ -14,6 +15,8 @@ import TextFormats
 extension S3Service {
     /// Of a form. A policy has at most 10 KiB, and percent-encoding makes it three times as long.
     private static var formByteCountMax: Int { 64 << 10 }
+    /// Reserved for an action that reads: a page has up to 1,000 items, which may hold a policy each.
+    private static var answerByteCount: Int { 4 << 20 }
 
     func isIAMCall(_ request: HTTPRequest) -> Bool {
         let target = request.target.utf8
@@ -94,8 +97,11 @@ extension S3Service {
             identity = try verify()
         }
         let fields = S3Query(items: target.query.items + (try S3Target.parseQuery(form[...]).items))
+        let action = fields.string("Action") ?? ""
+        let byteCount = IAMRequest.isReading(action) ? Self.answerByteCount : 2 * Self.formByteCountMax
+        if await request.room?.admit(as: identity.owner.canonicalID, reserving: byteCount) == false { throw .beyondShare }
         return IAMCall(
-            fields.string("Action") ?? "",
+            action,
             fields.items.map { (name: $0.name, value: String(decoding: $0.value ?? [], as: UTF8.self)) },
             identity: identity, nowMilliseconds: configuration.clock(), context: context(of: request, by: identity))
     }

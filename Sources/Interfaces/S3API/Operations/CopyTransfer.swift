@@ -21,7 +21,7 @@ extension S3Operations {
         do throws(EngineError) {
             let target = GetObject(
                 bucket: bucket, key: try ObjectKey(source.key), versionID: source.versionID, read: reading.read)
-            found = try await engine.getObjectReader(target)
+            found = try await openKeepingRecord(target, isCopied: true)
         } catch {
             if error.code == .deleteMarker {
                 throw .invalidRequest(

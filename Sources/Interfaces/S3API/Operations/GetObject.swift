@@ -55,7 +55,7 @@ extension S3Operations {
         return .later { [self] () async throws(S3Error) in
             try await objects.retryingLookup(request.facts.reading(options)) { facts throws(S3Error) in
                 let found = try await facts.answering { () async throws(EngineError) in
-                    try await engine.getObjectReader(read.target(facts.read))
+                    try await openKeepingRecord(read.target(facts.read))
                 }
                 try access.check(found.info, for: facts)
                 try found.info.requireBytes()
@@ -63,6 +63,21 @@ extension S3Operations {
                 try describe(found.info, request, in: &response)
                 return response
             }
+        }
+    }
+
+    /// Opens a version once there is room for its record, which stays in memory until the last byte is read.
+    /// - Parameter isCopied: the pieces need room too, since no connection counts them.
+    func openKeepingRecord(_ target: GetObject, isCopied: Bool = false) async throws(EngineError) -> (
+        info: ObjectInfo, body: Engine.BodyReader
+    ) {
+        try await KeptMemory.keep(ifCancelled: EngineError(.unavailable, "the request was cancelled")) {
+            () async throws(EngineError) -> (info: ObjectInfo, body: Engine.BodyReader) in
+            try await engine.getObjectReader(target)
+        } byteCount: { found in
+            let record = found.info.largeRecordByteCount
+            guard isCopied else { return record.map { $0 + KeptMemory.transferByteCount } ?? 0 }
+            return (record ?? 0) + min(Int(clamping: found.info.size), 3 * KeptMemory.transferByteCount)
         }
     }
 

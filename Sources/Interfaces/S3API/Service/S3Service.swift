@@ -100,13 +100,10 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.routed
             )
-            if let gate = authority.gate {
-                let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
-                call.work = admitted.request.facts.timedWork(byteCount: byteCount)
-                call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
-                if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
+            if call.request.room?.enter(as: admitted.request.facts.identity.owner.canonicalID) == false {
+                return waitForRoom(with: admitted, call)
             }
-            return try reply(to: consume admitted, call)
+            return try replyInTurn(to: consume admitted, &call)
         } catch {
             // The key may have been made on another node a moment ago.
             guard !call.isNewest, error.isUnknownCredential else {
@@ -127,10 +124,39 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
+    /// Holds a request until its account has memory for it.
+    @inline(never)
+    private func waitForRoom(with admitted: AdmittedRequest, _ call: S3Call) -> HTTPReply {
+        .promised { [self] promise in
+            call.request.room?.wait(as: admitted.request.identity.owner.canonicalID) { isAdmitted in
+                promise.complete { [self] in
+                    guard isAdmitted else { return .now(response(.failure(.beyondShare), call)) }
+                    var resumed = call
+                    do throws(S3Error) {
+                        try authority.credentials.requireValid(admitted.request.identity)
+                        return try replyInTurn(to: admitted, &resumed)
+                    } catch { return .now(response(.failure(error), resumed)) }
+                }
+            }
+        }
+    }
+
+    @inline(__always)
+    private func replyInTurn(to admitted: consuming AdmittedRequest, _ call: inout S3Call) throws(S3Error) -> HTTPReply {
+        let admitted = consume admitted
+        if let gate = authority.gate {
+            let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
+            call.work = admitted.request.facts.timedWork(byteCount: byteCount)
+            call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
+            if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
+        }
+        return try reply(to: consume admitted, call)
+    }
+
     /// Holds a request beyond its tenant's share until the gate admits or refuses it.
     @inline(never)
     private func wait(at gate: TenantGate, with admitted: AdmittedRequest, byteCount: UInt64, _ call: S3Call) -> HTTPReply {
-        .promised(holding: admitted.request.heldByteCount) { [self] promise in
+        .promised(holding: admitted.heldByteCount) { [self] promise in
             gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { turn in
                 promise.complete { [self] in
                     guard let turn else { return .now(response(.failure(.throttled), call)) }
@@ -153,7 +179,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             let verified = try S3RequestBody(atOnce: body, plan: admitted.plan, hashing: hashing, eventLoop: eventLoop)
         else {
             let (waiting, plan, right) = (admitted.request, admitted.plan, right)
-            return .later(holding: waiting.heldByteCount) { [self] in
+            return .later(holding: admitted.heldByteCount) { [self] in
                 await response(call) { () async throws(S3Error) in
                     var request = waiting
                     // The body of a request that is refused is not read.
@@ -166,7 +192,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                     request.body = try await S3RequestBody(source, plan: plan, hashing: hashing, eventLoop: eventLoop)
                     if request.operation.row.body == .document, case .streamed = request.body {
                         // As long as it takes, the caller's rights may go.
-                        let document = try await request.body.collect(upTo: Self.documentByteCountMax)
+                        let document = try await request.body.collect(upTo: AdmittedRequest.documentByteCountMax)
                         request.body = .collected(document.bytes, document.digests)
                         try authority.credentials.requireValid(request.identity)
                         request.facts = try await operations.access.decidedAgain(request.facts)
@@ -182,9 +208,6 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         let exchange = S3Exchange(consume admitted, call)
         return reply(in: exchange) { () throws(S3Error) in try operations.answer(exchange.request) }
     }
-
-    /// The largest is that of DeleteObjects. Each operation has its own bound besides.
-    private static var documentByteCountMax: Int { 7 << 20 }
 
     private func reply(in exchange: S3Exchange, _ answer: () throws(S3Error) -> S3Answer) -> HTTPReply {
         let answered: S3Answer
@@ -204,7 +227,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 }
             }
         case .afterWaiting(let answer):
-            return .promised(holding: exchange.request.heldByteCount) { [self] promise in
+            return .promised(holding: exchange.admitted.heldByteCount) { [self] promise in
                 engine.awaitRead(exchange.request.read) { result in
                     promise.complete { [self] in
                         reply(in: exchange) { () throws(S3Error) in
@@ -215,7 +238,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 }
             }
         case .later(let produce):
-            return .later(holding: exchange.request.heldByteCount) { [self] in
+            return .later(holding: exchange.admitted.heldByteCount) { [self] in
                 await response(exchange.call) { () async throws(S3Error) in
                     do throws(S3Error) { return try await produce() } catch {
                         return try await retry(exchange.request, after: error)
@@ -230,7 +253,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             return .now(
                 response(.failure(operations.access.disclosing(error, to: exchange.request.facts)), exchange.call))
         }
-        return .later(holding: exchange.request.heldByteCount) { [self] in
+        return .later(holding: exchange.admitted.heldByteCount) { [self] in
             await response(exchange.call) { () async throws(S3Error) in try await retry(exchange.request, after: error) }
         }
     }
@@ -385,23 +408,6 @@ extension S3Error {
     }
 }
 
-extension S3Request {
-    /// What the response takes in memory at once. A listing's size is known when it is written: of many that are asked for
-    /// together, all would be there before the first is counted.
-    fileprivate var heldByteCount: Int {
-        switch operation {
-        case .getObject: return HTTPResponsePiece.firstByteCountMax
-        case .listObjects, .listObjectsV2, .listObjectVersions, .listMultipartUploads:
-            let asked = (query.string("max-keys") ?? query.string("max-uploads")).flatMap { Int($0) }
-            return Self.listedKeyByteCount * min(max(asked ?? .max, 1), ListingParameters.keyCountMax)
-        default: return 0
-        }
-    }
-
-    /// A key has at most 1,024 bytes; its escapes and what is told of it are more.
-    private static var listedKeyByteCount: Int { 4 << 10 }
-}
-
 /// A request that has come in, and since when.
 private struct S3Call: Sendable {
     let request: HTTPRequest
@@ -426,7 +432,7 @@ private struct S3Call: Sendable {
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.
 private final class S3Exchange: Sendable {
     /// Whole, as a part of it could only be copied.
-    private let admitted: AdmittedRequest
+    let admitted: AdmittedRequest
     let call: S3Call
 
     var request: S3Request { @inline(__always) _read { yield admitted.request } }
