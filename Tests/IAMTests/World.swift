@@ -32,6 +32,7 @@ final class World {
     var sessions: [Session] = []
     var context: RequestContext = { _ in nil }
     var webIdentity: WebIdentity?
+    var room = IAMRoom()
     private(set) var changeCount = 0
     private let cache = PolicyCache()
     private var random: UInt64 = 0
@@ -69,6 +70,7 @@ final class World {
                 return "token-\(self.sessions.count)"
             })
         request.context = context
+        request.room = room
         request.configuredAccount = { $0 == "configured" ? Self.account : nil }
         request.webIdentity = webIdentity
         let outcome = try directory.perform(request)

@@ -29,8 +29,12 @@ package struct AccessOwner: Hashable, Sendable {
         rawValue = isNumber ? number + 1 : 0
     }
 
-    /// As a key of tables in memory.
-    package var name: String { String(rawValue) }
+    /// The account's number, or "cluster".
+    package var name: String {
+        if self == .cluster { return "cluster" }
+        let digits = String(rawValue - 1)
+        return String(repeating: "0", count: max(0, Self.digitCount - digits.utf8.count)) + digits
+    }
 
     /// Never 0. Accounts with the same tag share a version, which only costs them repetitions.
     var tag: UInt32 { UInt32(rawValue % UInt64(UInt32.max)) + 1 }

@@ -27,6 +27,73 @@ import Testing
         try harness.expectConsistent()
     }
 
+    private static let first = "111122223333"
+    private static let second = "444455556666"
+
+    private static func change(_ key: String, _ value: [UInt8]? = [1], by account: String, after expected: CommitPosition?)
+        -> MetadataChange
+    {
+        .changeAccess(
+            ChangeAccess(expected: expected, changes: [AccessChange(key: key, value: value)], owner: AccessOwner(account)))
+    }
+
+    private static func versioning(_ access: CommitPosition, _ scope: AccessScope) -> MetadataChange {
+        var bucket = BucketReference(name: "b", requiredOwner: nil, access: access)
+        (bucket.scope, bucket.keepsBody) = (scope, true)
+        return .setBucketVersioning(SetBucketVersioning(bucket: bucket, versioning: .enabled))
+    }
+
+    @Test("An account's change outdates only the decisions that have read its records")
+    func scopes() throws {
+        var harness = try ApplyHarness()
+        func now() -> CommitPosition { CommitPosition(index: harness.machine.appliedIndex, offset: 0) }
+        let own = AccessScope(AccessOwner(Self.first))
+        try harness.make(Sample.createBucket("b"))
+        try harness.make(Self.change("sealing-key", [1], nil))
+        let start = now()
+        try harness.make(Self.change(Self.second + "/user", by: Self.second, after: start))
+        let ofSecond = now()
+        try harness.make(Self.versioning(start, own))
+        for scope in [AccessScope.all, AccessScope(AccessOwner(Self.second)), own.including(AccessOwner(Self.second))] {
+            #expect(try harness.refusal(Self.versioning(start, scope)) == .accessChanged)
+            try harness.make(Self.versioning(ofSecond, scope))
+        }
+        try harness.make(Self.change(Self.first + "/user", by: Self.first, after: start))
+        let ofFirst = now()
+        #expect(try harness.refusal(Self.versioning(start, own)) == .accessChanged)
+        try harness.expectConsistent()
+        // The cluster's records concern everybody.
+        try harness.make(Self.change("sealing-key", [2], by: Self.second, after: ofSecond))
+        #expect(try harness.refusal(Self.versioning(ofFirst, own)) == .accessChanged)
+    }
+
+    @Test("Of two accounts that choose one id for an access key, the later one has to decide again")
+    func sameKey() throws {
+        var harness = try ApplyHarness()
+        func key(of account: String) -> [UInt8] { [1, 1, UInt8(ascii: "k"), 12] + Array(account.utf8) }
+        try harness.make(Self.change("sealing-key", [1], nil))
+        let start = CommitPosition(index: harness.machine.appliedIndex, offset: 0)
+        try harness.make(Self.change("key/k", key(of: Self.first), by: Self.first, after: start))
+        #expect(
+            try harness.refusal(Self.change("key/k", key(of: Self.second), by: Self.second, after: start)) == .accessChanged)
+        #expect(try harness.accessRecord("key/k") == key(of: Self.first))
+    }
+
+    @Test("Owners and scopes survive the log")
+    func encoding() throws {
+        let position = CommitPosition(index: 5, offset: 6)
+        let scope = AccessScope(AccessOwner(Self.first)).including(AccessOwner(Self.second))
+        for change in [
+            Self.change("a", by: Self.first, after: position), Self.versioning(position, scope),
+            Self.versioning(position, .all),
+        ] {
+            let operation = MetadataOperation(opID: 1, timestamp: 2, change: change)
+            let bytes = operation.encoded
+            let decoded = try MetadataOperation(decoding: bytes.span)
+            #expect(decoded == operation)
+        }
+    }
+
     @Test("Bounds are kept, and nothing of a refused change stays")
     func limits() throws {
         var harness = try ApplyHarness()

@@ -23,6 +23,8 @@ final class TestEngine: ObjectEngine {
         var reportedSize: UInt64?
         /// One element for each of the next lookups, whose body no node has any more. An element is a deletion that follows it.
         var vanishing: [DeleteObject?] = []
+        /// Runs between the decision and the commit of every write that names a stored body.
+        var beforeNamingBody: (@Sendable () async -> Void)?
         var waitCount = 0
         var updatesInPlace = 0
     }
@@ -70,7 +72,13 @@ final class TestEngine: ObjectEngine {
         if let failure = state.withLock({ $0.failure }) { return completion(.failure(failure)) }
         if case .change(.updateMetadata) = payload { state.withLock { $0.updatesInPlace += 1 } }
         clock.milliseconds.add(1000, ordering: .relaxed)
-        real.write(payload, consistency: consistency, completion: completion)
+        guard payload.namesBody, let interfere = state.withLock({ $0.beforeNamingBody }) else {
+            return real.write(payload, consistency: consistency, completion: completion)
+        }
+        Task {
+            await interfere()
+            real.write(payload, consistency: consistency, completion: completion)
+        }
     }
 
     func headObject(_ request: GetObject) async throws(EngineError) -> ObjectInfo {

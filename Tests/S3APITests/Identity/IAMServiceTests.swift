@@ -278,6 +278,30 @@ struct IAMServiceTests {
         #expect(try await statuses() == [403, 403, 403, 200])
     }
 
+    @Test("An upload that changes overtake is stored exactly if it is still allowed", arguments: [false, true])
+    func overtakenUpload(isRevoked: Bool) async throws {
+        let service = service()
+        #expect(try await send(.PUT, "/bucket", by: TestSigner(), to: service).status == 200)
+        let ann = try await makeUser("ann", service)
+        let policy = "UserName=ann&PolicyArn=arn:aws:iam::aws:policy/readwrite"
+        #expect(try await perform("Action=AttachUserPolicy&\(policy)", to: service).status == 200)
+        let change: @Sendable () async -> Void = {
+            let call = isRevoked ? "DetachUserPolicy&\(policy)" : "CreateUser&UserName=u\(engine.appliedIndex ?? 0)"
+            let status = try? await perform("Action=" + call, to: service).status
+            #expect(status == 200)
+        }
+        engine.state.withLock { $0.beforeNamingBody = change }
+        defer { engine.state.withLock { $0.beforeNamingBody = nil } }
+        let headers = try ann.sign(.PUT, "/bucket/a", headers: ["Content-Length": "200000"], payload: "UNSIGNED-PAYLOAD")
+        let body = ScriptedBody([[UInt8](repeating: 1, count: 200_000)]) {}
+        let response = await service.respond(
+            to: HTTPRequest(
+                method: .PUT, target: "/bucket/a", headers: headers, body: .streamed(body), remoteAddress: nil, isSecure: false,
+                eventLoop: MultiThreadedEventLoopGroup.singleton.any()))
+        #expect(response.status == (isRevoked ? .forbidden : .ok))
+        try await engine.expectBodies(isRevoked ? 0 : 1)
+    }
+
     @Test("An upload that outlives its key is not stored", arguments: [10, 200_000])
     func longUpload(byteCount: Int) async throws {
         let service = service()

@@ -27,7 +27,16 @@ extension ControlRequests {
             .counter("lifecycle_failures", "Passes on this node that an error interrupted.", figures.failureCount),
             .counter("lease_keep_alives", "Lease renewals that clients have sent to this node.", leaseService.keepAliveCount),
         ]
-        return own + (stored ?? [])
+        return own + accessSamples() + (stored ?? [])
+    }
+
+    private func accessSamples() -> [MetricSample] {
+        let usage = engine.accessRecords.usage.filter { $0.key != .cluster }.sorted { $0.value > $1.value }
+        return usage.prefix(Self.quotaCountMax).map { owner, byteCount -> MetricSample in
+            .gauge(
+                "iam_used_bytes", "What an account's users, keys and policies take.", byteCount,
+                labels: [("account", owner.name)])
+        }
     }
 
     private func lifecycleSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {

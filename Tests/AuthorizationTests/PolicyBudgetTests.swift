@@ -1,0 +1,31 @@
+import AccessPolicy
+import Authorization
+import Testing
+
+@Suite struct PolicyBudgetTests {
+    @Test("An account that has compiled for too long has to pause, and no other")
+    func time() {
+        let (budget, start) = (PolicyBudget(byteCountMax: 1), ContinuousClock.now)
+        budget.charge(.seconds(1), to: "a", at: start)
+        #expect(!budget.isExhausted(by: "a", at: start))
+        budget.charge(.milliseconds(100), to: "a", at: start)
+        #expect(budget.isExhausted(by: "a", at: start))
+        #expect(!budget.isExhausted(by: "b", at: start))
+        #expect(!budget.isExhausted(by: "a", at: start + .seconds(1)))
+    }
+
+    @Test("A policy counts for as long as something holds it")
+    func memory() throws {
+        let budget = PolicyBudget(byteCountMax: 10_000)
+        @inline(never) func holdPolicy() throws {
+            let text =
+                "{" + String(repeating: " ", count: 3000) + #""Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}"#
+            let policy = try Policy(Array(text.utf8), kind: .identity, name: "large")
+            budget.charge(policy, to: "a")
+            let isExhausted = withExtendedLifetime(policy) { budget.isExhausted(by: "a") }
+            #expect(isExhausted)
+        }
+        try holdPolicy()
+        #expect(!budget.isExhausted(by: "a"))
+    }
+}
