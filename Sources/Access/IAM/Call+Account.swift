@@ -33,7 +33,11 @@ extension Call {
                 items.append(("\(kind.rawValue)/\(name)", (kind, id)))
             }
         }
-        let page = try page(items) { item throws(IAMError) -> IAMResource? in
+        func byteCount(_ resource: IAMResource) -> Int {
+            let documents = resource.documents.reduce(0) { $0 + $1.text.utf8.count }
+            return resource.tags.reduce(documents) { $0 + $1.key.utf8.count + $1.value.utf8.count }
+        }
+        let page = try page(items, byteCount: byteCount) { item throws(IAMError) -> IAMResource? in
             try directory.known(try directory.resource(item.kind, id: item.id, account: account))
         }
         var lists: [IAMValue.Field] = []
