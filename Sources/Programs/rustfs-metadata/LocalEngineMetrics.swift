@@ -36,6 +36,10 @@ extension PrometheusMetricsFactory {
     private static let engineHelp = [
         ("rustfs_metadata_write_latency_seconds", "Time from a write's arrival at the engine to its outcome."),
         ("rustfs_metadata_commit_duration_seconds", "Time to commit one batch of writes to the store, including the sync."),
+        (
+            "rustfs_metadata_apply_entry_duration_seconds",
+            "Time to apply one entry other than a single PUT, without the commit."
+        ),
         ("rustfs_metadata_commit_batch_size", "Writes in the last commit."),
         ("rustfs_metadata_write_queue_depth", "Writes waiting for the next commit."),
         ("rustfs_metadata_applied_index", "Index of the last operation visible to reads."),

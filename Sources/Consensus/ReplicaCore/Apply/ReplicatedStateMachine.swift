@@ -545,3 +545,8 @@ extension EngineError {
     /// The members that hold a body are no quorum of those at the operation's place in the log.
     package static let tooFewHolders = EngineError(.unavailable, "too few of the members hold the body")
 }
+
+extension ReplicatedStateMachine {
+    /// See `MetadataStateMachine.stopwatch`.
+    package mutating func timeEntries(with stopwatch: @escaping @Sendable () -> () -> Void) { metadata.stopwatch = stopwatch }
+}

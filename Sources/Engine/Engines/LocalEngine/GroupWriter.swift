@@ -138,6 +138,7 @@ final class GroupWriter: Sendable {
         let transaction = store.makeTransaction()
         // A single node always follows the newest rules.
         machine.coordinates = true
+        machine.stopwatch = { EntryStopwatch.start() }
         var effects = ApplyEffects()
         var outcomes: [MetadataOutcome] = []
         outcomes.reserveCapacity(group.count)

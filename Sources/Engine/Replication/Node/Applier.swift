@@ -211,6 +211,7 @@ final class Applier: Sendable {
         do throws(ApplyFailure) {
             let report = try state.withLock { state throws(ApplyFailure) in
                 let transaction = state.store.makeTransaction()
+                state.machine.timeEntries { EntryStopwatch.start() }
                 let report = try state.machine.apply(
                     batch, in: transaction, workByteCountMax: limits.workByteCountMax, for: proposer)
                 try commit(transaction, of: report, state)

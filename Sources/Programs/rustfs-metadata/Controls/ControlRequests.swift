@@ -65,7 +65,8 @@ struct ControlRequests: ControlAdministration {
         let state = try reader.coordination() ?? CoordinationState(censusKey: [])
         return CoordinationDocument(
             leases: state.leaseCount, expiredLeases: state.expiredLeaseCount,
-            releasedBodies: try reader.releaseQueues().map(\.count).reduce(0, +), censusRunning: !state.censusKey.isEmpty)
+            releasedBodies: try reader.releaseQueues().map(\.count).reduce(0, +), censusRunning: !state.censusKey.isEmpty,
+            partTasks: UInt64(try reader.partTasks(countMax: 1000).count))
     }
 
     func read<Value: Sendable>(

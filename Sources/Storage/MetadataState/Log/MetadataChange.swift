@@ -51,8 +51,8 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case forgetRequests = 44
     case outside = 45
     case recoverBodies = 46
-    case tidyParts = 47
     case grantUserLease = 47
+    case tidyParts = 48
     case setQuotaWithAllowance = 50
     case countMetadata = 51
     case fenceOwnedRequest = 52

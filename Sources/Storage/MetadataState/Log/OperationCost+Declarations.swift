@@ -15,15 +15,15 @@ extension OperationCost {
     /// Reads a record without a user's data, and writes it.
     fileprivate static let update = Self(reads: 1, writes: 1, bytes: 4096)
     /// Finds a bucket, and keeps its counters, its quotas and the change feed.
-    fileprivate static let bucket = Self(reads: 10, writes: 6, bytes: 16 << 10)
-    fileprivate static let documents = Self(reads: 6, writes: 5, bytes: 4 << 20)
+    fileprivate static let bucket = Self(reads: 16, writes: 8, bytes: 16 << 10)
+    fileprivate static let documents = Self(reads: 6, writes: 5, bytes: 8 << 20)
     fileprivate static let lookup = Self(reads: 5, bytes: 3 * recordByteCount)
     fileprivate static let rewrite: Self = bucket + lookup + Self(writes: 1, bytes: 2 * recordByteCount)
     /// Takes or releases a stored body, in files or in an outside store.
     fileprivate static let body = Self(reads: 8, writes: 6, bytes: 8 << 10)
     fileprivate static let part: Self = body + Self(steps: 1, writes: 2)
     /// Adds a version, removes one, or both. Its parts count for the entry, or wait for `TidyParts`.
-    fileprivate static let version: Self = rewrite + body * 2 + Self(writes: 6, bytes: 3 * VersionBody.externalByteCountMax)
+    fileprivate static let version: Self = rewrite + body * 2 + Self(writes: 6, bytes: 5 * VersionBody.externalByteCountMax)
     fileprivate static let inlineBody = Self(reads: 1, writes: 1, bytes: 2 * (VersionBody.inlineByteCountMax + 4096))
     fileprivate static let partScan = Self(reads: 1, steps: partCount, bytes: 140 * partCount)
     fileprivate static let partList = Self(reads: 3, writes: 3, bytes: 128 * partCount + ExternalParts.byteCountMax)
@@ -123,7 +123,7 @@ extension KeepLeases {
 
 extension AcknowledgeReleased {
     var cost: OperationCost {
-        .rewrite + OperationCost(reads: 3, writes: 3, bytes: VersionBody.externalByteCountMax + 4096) * ids.count
+        .rewrite + OperationCost(reads: 6, writes: 3, bytes: 2 * VersionBody.externalByteCountMax + 4096) * ids.count
     }
 }
 
@@ -134,9 +134,9 @@ extension CountExternalBodies {
     }
 }
 
-extension FenceRequest { var cost: OperationCost { .update * 4 } }
+extension FenceRequest { var cost: OperationCost { .update * 6 + OperationCost(bytes: 4 * ReadResult.byteCountMax) } }
 extension ForgetRequests {
-    var cost: OperationCost { OperationCost(reads: 2, writes: 2, bytes: 2 * ReadResult.byteCountMax) * requests.count }
+    var cost: OperationCost { OperationCost(reads: 3, writes: 2, bytes: 2 * ReadResult.byteCountMax) * requests.count }
 }
 
 // MARK: The cluster

@@ -42,6 +42,7 @@ extension Simulation {
         if let layout = settings.layout, hasHealthyQuorum { return try drill(layout) }
         if settings.hasCoordination, hasHealthyQuorum {
             try drainCoordination()
+            try resume { try drainPartTasks(until: now + Self.convergenceMicroseconds) }
             return try converge()
         }
         try checkCalm()

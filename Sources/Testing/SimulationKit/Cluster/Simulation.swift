@@ -129,7 +129,10 @@ package final class Simulation {
         if settings.hasBodies, settings.faults.contains(.damagedBodies) { scheduleDamage() }
         if settings.hasRestores { scheduleRestoreTurn() }
         if settings.hasControls { scheduleLifecycleTurn() }
-        if settings.hasCoordination { coordinationTurn() }
+        if settings.hasCoordination {
+            coordinationTurn()
+            partsTurn()
+        }
         if settings.hasOutside { try resume(outsideTurn) }
         if settings.oldVersion != nil { scheduleUpgrade() }
     }

@@ -11,6 +11,7 @@ package enum CoordinationEvent: String, Sendable, CaseIterable {
     case fenced = "old holders refused"
     case delivered = "released bodies delivered"
     case withdrawn = "released bodies used again"
+    case tidied = "steps of part tasks"
     case replayed = "replies replayed"
     case lateAttempt = "late attempts refused"
 }

@@ -1,0 +1,138 @@
+import BodyIdentity
+import KeyValueStore
+import MetadataState
+import Testing
+
+@Suite struct PartListTests {
+    private static let store = OutsideID(high: 1, low: 1)
+
+    private func freedCount(_ harness: ApplyHarness, of total: Int, external: Bool) throws -> Int {
+        try external ? harness.queue().count : total - harness.storedBodyIDs().count
+    }
+
+    @Test(
+        "Parts are freed with the last version that needs them, and no earlier", arguments: [16, 17, 65, 600], [false, true])
+    func sharing(count: Int, external: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .enabled)
+        let upload = try harness.upload("k", parts: UInt16(count + 2), external: external)
+        let completion = Sample.complete(upload, Array(2...UInt16(count + 1)))
+        let reply = try harness.make(completion)
+        #expect(try harness.make(completion) == reply)
+        let before = try harness.object()
+        #expect(before.info.parts.count == (external ? count : 0))
+
+        try harness.make(Sample.rename("k", to: "l"))
+        try harness.make(Sample.delete("b", "k", reply.putResult?.versionID))
+        try harness.tidy()
+        #expect(try freedCount(harness, of: count + 2, external: external) == 2)
+        let read = try harness.write(Sample.read("l"))
+        for after in try [harness.object("l"), SmallObject(#require(read))] {
+            #expect(after.bytes == before.bytes)
+            #expect(after.info.parts == before.info.parts)
+        }
+
+        try harness.make(Sample.delete("b", "l", harness.ids("l")[0]))
+        #expect(try harness.reader.partTasks().isEmpty == (count <= PartLimits.entryCountMax))
+        try harness.tidy()
+        #expect(try freedCount(harness, of: count + 2, external: external) == count + 2)
+    }
+
+    @Test("Tasks outlive their key and their bucket, and run in any order", arguments: [false, true])
+    func outliving(external: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.put("b", "k"))
+        for _ in 0..<2 { try harness.putObject("k", parts: 100, external: external) }
+        try harness.expectConsistent()
+        _ = try harness.upload("open", parts: 100, external: external)
+        try harness.makeEach([Sample.put("b", "k"), Sample.delete("b", "k"), Sample.deleteBucket("b")])
+        let stale = TidyParts.run(try harness.reader.partTasks())
+        try harness.tidy()
+        try harness.write(stale)
+        #expect(try freedCount(harness, of: 300, external: external) == 300)
+    }
+
+    @Test("Neither a refused transaction nor a waiting task frees what is in use")
+    func inUse() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        let upload = try harness.begin()
+        let numbers: [UInt16] = Array(1...100)
+        try harness.makeEach(numbers.map { Sample.part(upload, $0, Sample.external("\($0)")) })
+        try harness.make(Sample.complete(upload, numbers))
+        _ = try harness.transact([Sample.delete("b", "k"), Sample.refused])
+        try harness.tidy()
+        #expect(try harness.released() == [])
+        try harness.makeEach([Sample.delete("b", "k"), Sample.put("b", "copy", Sample.external("1"))])
+        try harness.tidy()
+        #expect(try harness.released() == numbers.dropFirst().map { "\($0)" })
+    }
+
+    @Test("Older rules defer nothing, and their manifests move into lists later", arguments: [false, true])
+    func upgrading(external: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .enabled)
+        harness.keepsLastGoodCopy = false
+        try harness.putObject("k", parts: 100, external: external)
+        try harness.make(Sample.rename("k", to: "l"))
+        #expect(try !harness.contents()[0].contains { $0.starts(with: "part-".utf8) })
+        let before = try harness.object("l")
+
+        harness.keepsLastGoodCopy = true
+        try harness.make(Sample.delete("b", "k", harness.ids()[1]))
+        let link = try #require(try harness.reader.unlistedManifest(from: KeySchema.firstManifest).request)
+        try harness.makeEach([link.change, link.change])
+        #expect(try harness.reader.unlistedManifest(from: KeySchema.firstManifest).request == nil)
+        try harness.tidy()
+        #expect(try harness.object("l").bytes == before.bytes)
+        #expect(try harness.object("l").info.revision == before.info.revision)
+        #expect(try freedCount(harness, of: 100, external: external) == 0)
+    }
+
+    @Test("A lost part is blamed on the object that has it now, and giving that up leaves no reference")
+    func loss() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        harness.keepsLastGoodCopy = false
+        try harness.putObject("k", parts: 600, external: false)
+        harness.keepsLastGoodCopy = true
+        try harness.makeEach([Sample.rename("k", to: "l"), Sample.put("b", "k")])
+        let body = try harness.storedBodyIDs()[599]
+        #expect(try harness.reader.objectName(needing: body) == nil)
+        try harness.promote(lacking: [body])
+        #expect(try harness.error(Sample.rename("l", to: "k")) == .lostBody)
+        let lost = try harness.reader.objects(needing: [body])
+        #expect(lost.map(\.key) == [Sample.key("l")])
+
+        try StateAmendment.apply(lost.map(StateAmendment.giveUp), to: harness.store)
+        try harness.reload()
+        try harness.expectConsistent()
+        #expect(try harness.storedBodyIDs() == [])
+        #expect(try harness.keys() == ["k"])
+    }
+
+    @Test("A job queues all parts of an object, even if that is renamed between two pages", arguments: [false, true])
+    func moving(renames: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        try harness.putObject("k", parts: 1100, external: false)
+        func queuedCount() throws -> Int { try harness.storedBodyIDs().count { try harness.reader.move(of: $0) != nil } }
+        let page = MetadataChange.outside(.advanceJob(bucket: "b"))
+        try harness.make(.outside(.register(store: "far", id: Self.store, lineage: Self.store)))
+        try harness.makeEach([.outside(.place(bucket: "b", .store("far"), move: true)), page, page])
+        #expect(try queuedCount() == 1000)
+        #expect(try harness.reader.objectName(needing: harness.storedBodyIDs()[0]) == "b/k")
+        if renames { try harness.make(Sample.rename("k", to: "a")) }
+        #expect(try harness.make(page) == .number(0))
+        try harness.tidy()
+        #expect(try queuedCount() == 1100)
+    }
+
+    @Test("The check notices a missing list or task", arguments: [false, true])
+    func checking(isDeleted: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        try harness.putObject("k", parts: 100, external: true)
+        let id = try harness.reader.partTasks()[0].subject
+        if isDeleted { try harness.make(Sample.delete("b", "k")) }
+        let transaction = harness.store.makeTransaction()
+        transaction.delete(
+            isDeleted ? KeySchema.partTask(PartTask.ID(.releaseList, id)) : KeySchema.partList(id), in: KeySchema.system)
+        try harness.store.commit(transaction, durability: .buffered)
+        let problems = try StateChecker.check(harness.store.makeSnapshot()).problems
+        #expect(problems.contains { $0.hasSuffix("part list") })
+    }
+}
