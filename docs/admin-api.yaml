@@ -269,7 +269,7 @@ paths:
       summary: Set or remove the limits of a bucket or an account
       description: |
         A limit that is omitted keeps its value, and `null` removes it. A limit may be below the current use. If two requests
-        for the same quota overlap, the later one decides both limits.
+        for the same quota overlap, the later one decides all limits.
       requestBody:
         required: true
         content: { application/json: { schema: { $ref: "#/components/schemas/QuotaChange" } } }
@@ -948,6 +948,11 @@ components:
         max_objects: { type: integer, minimum: 0 }
         used_bytes: { type: integer, minimum: 0, description: "All versions, and the parts of unfinished uploads." }
         used_objects: { type: integer, minimum: 0, description: "Current objects and unfinished uploads." }
+        max_metadata_bytes: { type: integer, minimum: 0, description: "The allowance, if an operator has chosen one." }
+        allowance_bytes: { type: integer, minimum: 0, description: "The allowance in force, from cluster version 14 on. It limits each of the next two." }
+        used_metadata_bytes: { type: integer, minimum: 0 }
+        used_request_bytes: { type: integer, minimum: 0, description: "The records of an account's request ids." }
+        counting: { type: boolean, description: "The metadata from before the allowance is not included yet." }
     QuotaChange:
       type: object
       description: Needs either `bucket` or `account`, and at least one limit.
@@ -957,6 +962,7 @@ components:
         account: { type: string, description: "A display name, an account number or a canonical id." }
         max_bytes: { type: integer, minimum: 0, nullable: true }
         max_objects: { type: integer, minimum: 0, nullable: true }
+        max_metadata_bytes: { type: integer, minimum: 0, nullable: true, description: "`null` restores the default." }
     Lifecycle:
       type: object
       required: [paused, enabled, in_charge, day_seconds, clock, totals, bucket_count, pending_count]

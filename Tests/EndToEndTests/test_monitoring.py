@@ -25,6 +25,8 @@ def cluster(workspace, make_outside):
     client = instance.nodes[0].client()
     assert client.request("PUT", f"/{BUCKET}").status == 200
     assert ask(instance.wait_for_leader(), "POST", "/quotas", {"bucket": BUCKET, "max_bytes": 1 << 30, "max_objects": 1000})[0] == 200
+    owner = ask(instance.nodes[0], "GET", f"/buckets/{BUCKET}/info")[1]["owner"]
+    assert ask(instance.wait_for_leader(), "POST", "/quotas", {"account": owner, "max_bytes": 1 << 40})[0] == 200
     assert client.request("PUT", "/placed").status == 200
     place(instance.nodes[0], "placed", "far")
     store = Store(instance.nodes[0].grpc_address)

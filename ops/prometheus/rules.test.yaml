@@ -329,6 +329,19 @@ tests:
               description: >-
                 Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
                 See docs/operations/quotas.md#a-quota-is-nearly-full
+  - name: so does either use of an allowance
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_quota_allowance_bytes{job="rustfs-metadata", instance="a", scope="account", name="alice"}', values: '100x20'}
+      - {series: 'rustfs_metadata_quota_used_metadata_bytes{job="rustfs-metadata", instance="a", scope="account", name="alice"}', values: '89x9 90x10'}
+      - {series: 'rustfs_metadata_quota_allowance_bytes{job="rustfs-metadata", instance="a", scope="account", name="bob"}', values: '100x20'}
+      - {series: 'rustfs_metadata_quota_used_request_bytes{job="rustfs-metadata", instance="a", scope="account", name="bob"}', values: '89x9 90x10'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: MetadataQuotaNearlyFull}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="MetadataQuotaNearlyFull", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 2}]
   - name: a clock jumps
     interval: 1m
     input_series:

@@ -213,7 +213,9 @@ groups:
         expr: >-
           max by (job, scope, name) (
             rustfs_metadata_quota_used_bytes{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_quota_limit_bytes{job="rustfs-metadata"}
-            or rustfs_metadata_quota_used_objects{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_quota_limit_objects{job="rustfs-metadata"})
+            or rustfs_metadata_quota_used_objects{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_quota_limit_objects{job="rustfs-metadata"}
+            or rustfs_metadata_quota_used_metadata_bytes{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_quota_allowance_bytes{job="rustfs-metadata"}
+            or rustfs_metadata_quota_used_request_bytes{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_quota_allowance_bytes{job="rustfs-metadata"})
         for: 5m
         labels:
           severity: warning
