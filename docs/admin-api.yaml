@@ -884,6 +884,7 @@ components:
         id: { type: integer }
         account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
         holder: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
+        user: { type: string, description: "Whom it counts against: ACCOUNT/user/ID, ACCOUNT/role/ID, or * for a root user's federated users." }
         ttl_ms: { type: integer }
         remaining_ms: { type: integer }
         object_count: { type: integer }
