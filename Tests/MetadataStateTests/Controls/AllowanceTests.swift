@@ -115,7 +115,9 @@ import Testing
             #expect(try harness.code(change) == expected, "request \(request.token.low)")
             var operation = MetadataOperation(opID: 1, timestamp: 2, change: change)
             operation.cause = harness.cause
-            #expect(try MetadataOperation(decoding: operation.encoded).cause?.request == request)
+            let bytes = operation.encoded
+            let decoded = try MetadataOperation(decoding: bytes.span)
+            #expect(decoded.cause?.request == request)
         }
         harness.cause = nil
         #expect(try harness.refusal(FenceRequest(attempt: attempt(8)).change) == .quotaExceeded)
