@@ -25,7 +25,7 @@ struct CostlyOperationTests {
             var repeated = EngineBed.bucket
             repeated.cause = ChangeCause(actor: "user")
             repeated.cause?.request = RequestAttempt(IdempotencyToken(high: 1, low: 2, parameters: 3), number: 0)
-            try await engine.write(DeleteObject(bucket: repeated, key: ObjectKey(validated: [120]), owner: EngineBed.owner))
+            _ = try await engine.write(DeleteObject(bucket: repeated, key: ObjectKey(validated: [120]), owner: EngineBed.owner))
             let buckets = [
                 EngineBed.bucket, repeated, BucketReference(name: "missing", requiredOwner: nil),
                 BucketReference(name: "bucket", requiredOwner: "stranger"),
