@@ -272,3 +272,9 @@ def test_nobody_sees_both_names_or_none(own_cluster):
     for step, s3 in enumerate(clients * 2):
         s3.rename_object(Bucket="moving", Key=f"x{step}", RenameSource=f"x{step - 1}" if step else "a/0")
     assert all(body(s3, "moving", "x5") == bytes(200_000) for s3 in clients)
+
+
+def test_the_longest_key_can_follow_the_name_of_its_bucket(s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k" * 1024, Body=b"")
+    s3.rename_object(Bucket=bucket, Key="short", RenameSource=f"/{bucket}/{'k' * 1024}")
+    assert keys(s3, bucket) == ["short"]

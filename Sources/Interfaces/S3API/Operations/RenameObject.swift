@@ -40,6 +40,8 @@ extension RenameSource {
         }
         if rest.starts(with: "\(bucket)/".utf8) { keys.append(Array(rest.dropFirst(bucket.utf8.count + 1))) }
         keys.removeAll(where: \.isEmpty)
+        // A long key may fit only without the name of its bucket.
+        while keys.count > 1, keys[0].count > ObjectKey.byteCountMax { keys.removeFirst() }
         guard !keys.isEmpty else {
             throw .invalidArgument("A rename source must name an object.", name: Self.header, value: value)
         }
