@@ -1,19 +1,15 @@
-"""What one account does to its users and buckets fails no request of another."""
+"""Changes of users fail no request that is still allowed, and take no room from other accounts."""
 
 import concurrent.futures
 import contextlib
 import itertools
-import json
 import threading
 
 import botocore.exceptions
-import grpc
 import pytest
 from support.admin import rustfs_admin
 from support.clients import make_client, make_user
 from support.cluster import wait_until
-from support.light import LightClient
-from support.rpc import Store
 from support.server import CANONICAL_IDS
 
 
@@ -50,29 +46,6 @@ def test_writes_through_a_follower_outlast_changes_of_users(own_cluster):
             s3.put_object(Bucket="team", Key=key, Body=body)
             assert s3.get_object(Bucket="team", Key=key)["Body"].read() == body
             assert "Errors" not in s3.delete_objects(Bucket="team", Delete={"Objects": [{"Key": key}]})
-
-
-def test_a_listing_outlasts_the_eviction_of_its_rules(own_server):
-    server = own_server.start()
-    light, store = LightClient(int(server.s3_url.rsplit(":", 1)[1])), Store(server.grpc_address)
-
-    def set_policy(bucket):
-        statement = {"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteObject", "Resource": f"arn:aws:s3:::{bucket}/*"}
-        text = json.dumps({"Statement": statement}).ljust(20_000)
-        assert light.request("PUT", f"/{bucket}", "policy=", text.encode()).status == 204
-
-    for bucket in ("listed", "busy"):
-        store.CreateBucket(bucket=bucket)
-        set_policy(bucket)
-    for number in range(100):
-        store.PutObject(object={"bucket": "listed", "key": str(number)}, data=bytes(100_000))
-    # A small window keeps most of the listing on the server.
-    store.channel = grpc.insecure_channel(server.grpc_address, options=[("grpc.http2.bdp_probe", 0)])
-    pages = store.ListObjects(bucket="listed", with_bodies=True)
-    count = len(next(pages).objects)
-    for _ in range(1100):
-        set_policy("busy")
-    assert count + sum(len(page.objects) for page in pages) == 100
 
 
 def test_an_account_fills_only_its_own_share_of_the_iam_store(own_server):

@@ -302,6 +302,25 @@ struct IAMServiceTests {
         try await engine.expectBodies(isRevoked ? 0 : 1)
     }
 
+    @Test("An admitted request goes on when its bucket's rules are not in the cache")
+    func evictedRules() async throws {
+        let (admitting, empty) = (service(), service())
+        let policy = """
+            {"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:GetObjectTagging","Resource":"arn:aws:s3:::bucket/closed"}}
+            """
+        #expect(try await send(.PUT, "/bucket", by: TestSigner(), to: admitting).status == 200)
+        #expect(try await send(.PUT, "/bucket?policy", policy, by: TestSigner(), to: admitting).status == 204)
+        let listing = try await admitting.operations.access.admitted(
+            ClientRequest(
+                .listObjectsV2, bucket: "bucket", key: [],
+                by: S3Identity(accessKey: TestSigner.accessKey, owner: TestSigner.owner),
+                from: RequestOrigin(address: nil, isSecure: false), nowMilliseconds: TestSigner.nowMilliseconds))
+        for key in ["open", "closed"] {
+            let isAllowed = try empty.operations.access.mayReadTags(of: Array(key.utf8), nil, by: listing)
+            #expect(isAllowed == (key == "open"))
+        }
+    }
+
     @Test("An upload that outlives its key is not stored", arguments: [10, 200_000])
     func longUpload(byteCount: Int) async throws {
         let service = service()
