@@ -875,6 +875,7 @@ components:
         leases: { type: integer }
         expired_leases: { type: integer }
         released_bodies: { type: integer, description: "The total length of all queues." }
+        part_tasks: { type: integer, description: "Objects and uploads whose parts wait for background work, counted up to 1,000." }
         census_running: { type: boolean, description: "External bodies from before an upgrade are being counted. Queues deliver nothing until then." }
     Lease:
       type: object

@@ -548,5 +548,5 @@ extension EngineError {
 
 extension ReplicatedStateMachine {
     /// See `MetadataStateMachine.stopwatch`.
-    package mutating func timeEntries(with stopwatch: @escaping @Sendable () -> () -> Void) { metadata.stopwatch = stopwatch }
+    package mutating func timeEntries(with stopwatch: MetadataStateMachine.Stopwatch?) { metadata.stopwatch = stopwatch }
 }

@@ -13,6 +13,9 @@ package import KeyValueStore
 /// If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value:
 /// discard it, and load another one from the store.
 package struct MetadataStateMachine {
+    /// Starts timing, and returns what to call at the end.
+    package typealias Stopwatch = @Sendable () -> (() -> Void)
+
     /// The index of the last operation applied, in this batch or before; 0: none.
     package private(set) var appliedIndex: UInt64
     /// The digest of the whole state. Complete between batches (`finishBatch` adds the counters).
@@ -45,8 +48,8 @@ package struct MetadataStateMachine {
     var partAllowance = 0
     /// During an operation of several changes: where the versions that earlier entries gave a key begin, by `KeySchema.allOf`.
     var versionStarts: [[UInt8]: [UInt8]]?
-    /// Lets a driver time each operation but a single put. It returns what to call at the end.
-    package var stopwatch: (@Sendable () -> () -> Void)?
+    /// Lets a driver time each operation but a single put.
+    package var stopwatch: Stopwatch?
     private var hasFormat: Bool
     private var hasFailed = false
 
