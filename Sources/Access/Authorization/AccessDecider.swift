@@ -165,6 +165,18 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         try await workers[(request.identity.isAnonymous ? request.bucketOwner : request.identity.owner).canonicalID].run(work)
     }
 
+    /// Decides an admitted listing for further prefixes. - Throws: `AccessDenied`.
+    package func check(prefixes: ArraySlice<String>, for request: ClientRequest) async throws(S3Error) {
+        guard !prefixes.isEmpty, let right = request.right, request.isDecidedByPolicies else { return }
+        let rules = self.rules(of: right)
+        try await deciding(for: request) { () throws(S3Error) in
+            for prefix in prefixes {
+                let listing = request.listing(request.operation, prefix: prefix)
+                guard rules.admits(listing, to: request.bucket, of: right.bucketOwner) else { throw S3Error.accessDenied() }
+            }
+        }
+    }
+
     /// Whether the access records that these admitted requests rest on are still the same on this node.
     /// - Parameter versions: from before their decisions.
     package func areUnchanged(since versions: AccessVersions?, for requests: some Sequence<ClientRequest>) -> Bool {
@@ -172,7 +184,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         if now?.latest == versions?.latest { return true }
         return requests.allSatisfy { request in
             let scope = request.right?.scope ?? .all
-            return now?[scope] == versions?[scope]
+            return !request.isDecidedByPolicies || now?[scope] == versions?[scope]
         }
     }
 

@@ -163,24 +163,20 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         let (engine, access) = (service.engine, service.access)
         (accessVersions, buckets) = (engine.accessRecords.versions, [:])
         let caller = try await service.newestCaller(context)
+        try await engine.awaitNewest()
+        let texts = prefixes.map { String(decoding: $0, as: UTF8.self) }
         for name in names {
+            if names.count > 1 { await Task.yield() }
             do throws(S3Error) {
-                for prefix in prefixes {
-                    let asked = ClientRequest(
-                        .listObjectVersions, by: caller, bucket: name,
-                        prefix: String(decoding: prefix, as: UTF8.self))
-                    let (info, request) = try await access.repeating(try await access.decidedAgain(asked)) {
-                        request throws(S3Error) in
-                        let bucket = try request.bucketReference()
-                        return try await request.answering { () async throws(EngineError) in
-                            (try await engine.getBucket(bucket, read: .eventual), request)
-                        }
+                let asked = try access.renewed(ClientRequest(.listObjectVersions, by: caller, bucket: name, prefix: texts.last))
+                let (info, request) = try await access.repeating(try await access.admitted(asked)) { request throws(S3Error) in
+                    let bucket = try request.bucketReference()
+                    return try await request.answering { () async throws(EngineError) in
+                        (try await engine.getBucket(bucket, read: .eventual), request)
                     }
-                    // If the bucket changes between two prefixes, all are decided once more.
-                    if buckets[name] == nil { buckets[name] = info }
-                    guard buckets[name]?.id == info.id else { throw .accessChanged }
-                    if prefix == prefixes.last { requests[info.id] = request }
                 }
+                try await access.check(prefixes: texts.dropLast(), for: request)
+                (buckets[name], requests[info.id]) = (info, request)
             } catch {
                 guard error.code == "NoSuchBucket" else { throw error }
                 missingBucket = error
