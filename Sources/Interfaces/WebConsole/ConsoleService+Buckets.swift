@@ -49,7 +49,7 @@ extension ConsoleService {
         guard let reference = try? listing.bucketReference(),
             let documents = try? await s3.engine.getBucketDocuments(reference, read: .eventual),
             let verdict = await judge(documents, of: bucket, for: listing), verdict.mayList,
-            let usage            let usage = try? await s3.engine.bucketUsage(reference, read: .eventual)
+            let usage = try? await s3.engine.bucketUsage(reference, read: .eventual)
         else { return entry }
         (entry.bytes, entry.objects) = (usage.byteCount, usage.objectCount)
         entry.isPublic = verdict.isPublic
@@ -60,7 +60,8 @@ extension ConsoleService {
         _ documents: BucketDocuments, of bucket: BucketInfo, for listing: ClientRequest
     ) async -> (mayList: Bool, isPublic: Bool?)? {
         let (region, block) = (s3.configuration.region, s3.engine.accessRecords.publicAccessBlock(of: bucket.owner))
-        return try? await s3.operations.access.deciding(for: listing) { () throws(S3Error) -> (mayList: Bool, isPublic: Bool?) in
+        return try? await s3.operations.access.deciding(for: listing) {
+            () throws(S3Error) -> (mayList: Bool, isPublic: Bool?) in
             let rules = try? BucketRules(documents, of: bucket, region: region)
             let isPublic = try? documents.arePublic(bucket: bucket.name, accountBlock: block)
             return (rules?.admits(listing, to: bucket.name, of: bucket.owner) == true, isPublic)
