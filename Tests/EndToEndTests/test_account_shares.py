@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 import boto3
 import grpc
 import pytest
-
 from support.cluster import wait_until
 from support.light import LightClient
 from support.rpc import Store, messages
