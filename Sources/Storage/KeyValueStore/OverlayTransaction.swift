@@ -49,7 +49,7 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     ) throws(KeyValueStoreError) -> Bool {
         overlay.prepareToRead(family)
         var byteCount = 0
-        defer { overlay.workByteCount &+= TransactionWork.accessByteCount &+ byteCount }
+        defer { if byteCount > 0 { overlay.workByteCount &+= byteCount } }
         let written = overlay.read(key, in: family) { value in
             byteCount = value.byteCount
             body(value)

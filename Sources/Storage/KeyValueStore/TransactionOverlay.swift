@@ -142,8 +142,9 @@ struct TransactionOverlay {
         }
     }
 
-    /// Keeps the next `read` short.
+    /// Counts the next `read`, and keeps it short.
     mutating func prepareToRead(_ family: ColumnFamily) {
+        workByteCount &+= TransactionWork.accessByteCount
         guard families.indices.contains(family.index), families[family.index].unsorted.count > Self.searchedCountMax else {
             return
         }

@@ -174,7 +174,7 @@ package struct ReplicatedStateMachine {
             try apply(entry, for: proposer, in: transaction, &report)
             pass(entry)
             count += 1
-            if transaction.workByteCount >= workByteCountMax { break }
+            if count < entries.count, transaction.workByteCount >= workByteCountMax { break }
         }
         finish(entries[count - 1], in: transaction, &report)
         return report

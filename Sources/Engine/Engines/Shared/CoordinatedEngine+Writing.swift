@@ -11,11 +11,9 @@ extension CoordinatedEngine {
         switch payload {
         case .change(let change):
             let consistency = consistency == .eventual && isPredictable(change) ? consistency : .strong
+            // A small put is cheap, and too common to weigh.
+            if change.isSmallPut { return submit(payload, consistency: consistency, completion: completion) }
             guard let body = change.storedBody else {
-                // A small put is cheap, and too common to weigh.
-                if case .putObject = change, change.inlineByteCount <= 16 << 10 {
-                    return submit(payload, consistency: consistency, completion: completion)
-                }
                 return submitInTurn(payload, consistency: consistency, completion: completion)
             }
             submit(payload, consistency: consistency) { [self] result in

@@ -121,6 +121,13 @@ extension MetadataChange {
     package var inlineByteCount: Int { traits.inlineByteCount }
     package var positionCount: UInt32 { traits.positionCount }
 
+    /// Whether it is a put that carries its whole body, of at most 16 KiB.
+    package var isSmallPut: Bool {
+        guard case .putObject = self else { return false }
+        let traits = self.traits
+        return traits.storedBody == nil && traits.inlineByteCount <= 16 << 10
+    }
+
     private func ask<Visitor: RequestVisitor>(_ visitor: consuming Visitor) -> Visitor.Answer { accept(&visitor) }
 
     private struct Traits: RequestVisitor {
