@@ -24,8 +24,10 @@ import Testing
             UpdateAccessKey UserName=ann AccessKeyId=AKIAANNANNANNANNANNA Status=Inactive
             PutUserPolicy UserName=ann PolicyName=rustfs-admin.disabled PolicyDocument=$none
             PutUserPolicy UserName=ann PolicyName=AWSRevokeOlderSessions PolicyDocument=$none
-            DeleteUserPolicy UserName=ann PolicyName=all
             DeleteAccessKey UserName=ann AccessKeyId=AKIAANNANNANNANNANNA
+            DeleteUser UserName=ann -> DeleteConflict
+            DeleteUserPolicy UserName=ann PolicyName=all
+            DeleteUser UserName=ann
             """)
     }
 

@@ -18,7 +18,7 @@ extension Call {
     /// Every record keeps room for the revoking policies.
     private static let recordByteCountMax = IAMChange.valueByteCountMax - 1024
     /// The inline policies that disable a user and that revoke sessions.
-    private static let revokingPolicyNames = ["rustfs-admin.disabled", "AWSRevokeOlderSessions"]
+    static let revokingPolicyNames = ["rustfs-admin.disabled", "AWSRevokeOlderSessions"]
 
     /// Whether this is one of the ways to take a right away that need room. However often they are repeated, they add less than
     /// 1 KiB to a record, so no limit has to refuse them.

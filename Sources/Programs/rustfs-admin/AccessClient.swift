@@ -31,6 +31,9 @@ struct IAMIdentity: Sendable {
 }
 
 extension AccessClient {
+    /// Of the inline policy that revokes sessions, as in AWS's console.
+    static let revocationName = "AWSRevokeOlderSessions"
+
     /// Adds a hint to the message if the node refuses the call with this code.
     func call(
         _ action: String, _ parameters: [String: String?], hint: String, if code: String
@@ -65,12 +68,14 @@ extension AccessClient {
         )
     }
 
-    func removePolicies(of identity: IAMIdentity) async throws(AdminFailure) {
+    func removePolicies(of identity: IAMIdentity, except kept: [String] = []) async throws(AdminFailure) {
         let (kind, policies) = (identity.kind.rawValue, try await policies(of: identity))
         for policy in policies.managed {
             try await call("Detach\(kind)Policy", identity.with(["PolicyArn": policy["PolicyArn"].text]))
         }
-        for name in policies.own { try await call("Delete\(kind)Policy", identity.with(["PolicyName": name.text])) }
+        for name in policies.own where !kept.contains(name.text) {
+            try await call("Delete\(kind)Policy", identity.with(["PolicyName": name.text]))
+        }
     }
 
     /// Denies everything to the sessions that it has begun until now, as "Revoke active sessions" does in AWS's console.
@@ -81,8 +86,7 @@ extension AccessClient {
         let condition = #"{"DateLessThan":{"aws:TokenIssueTime":"\#(time)"}}"#
         let statement = #"{"Effect":"Deny","Action":"*","Resource":"*","Condition":\#(condition)}"#
         let document = #"{"Version":"2012-10-17","Statement":[\#(statement)]}"#
-        // The console's name for it.
-        let parameters = identity.with(["PolicyName": "AWSRevokeOlderSessions", "PolicyDocument": document])
+        let parameters = identity.with(["PolicyName": Self.revocationName, "PolicyDocument": document])
         try await call("Put\(identity.kind.rawValue)Policy", parameters)
         return time
     }

@@ -5,7 +5,7 @@ import {
   ask, button, card, code, copyable, dangerButton, field, fill, form, go, h, later, link, note, pagedTable, reload, row, show, table, tabs,
   tell, thenReload, time,
 } from "./ui.js";
-import {disabledUsers, disablingPolicy, userState} from "./user-state.js";
+import {disabledUsers, disablingPolicy, revokingPolicy, userState} from "./user-state.js";
 
 const pages = [["Users", "users"], ["Groups", "groups"], ["Policies", "policies"], ["Key permissions", "rights"]];
 const head = (tab, title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Access"}, tabs(pages, tab))];
@@ -88,7 +88,7 @@ function membershipCard(other, who) {
     [link(pair[nameOf], other.toLowerCase(), {name: pair[nameOf]}), row(button("Remove", thenReload(() => iam("RemoveUserFromGroup", pair))))]))));
 }
 
-/** IAM deletes only what has nothing left. Inline policies go last: one of them may be what disables a user. */
+/** IAM deletes only what has nothing left, except for the policies that disable a user or revoke its sessions. */
 const deleteButton = (kind, who, consequence) => dangerButton(`Delete ${kind.toLowerCase()}`, `Delete ${who[`${kind}Name`]}`, consequence, async () => {
   const affected = who.UserName ? [who] : await memberships(who);
   if (affected.some(each => each.UserName.toLowerCase() === ownName())) throw new Error("That would remove your own permissions.");
@@ -97,7 +97,10 @@ const deleteButton = (kind, who, consequence) => dangerButton(`Delete ${kind.toL
   for (const {AccessKeyId} of who.UserName ? await keysOf(who) : []) await iam("DeleteAccessKey", {...who, AccessKeyId});
   for (const pair of await memberships(who)) await iam("RemoveUserFromGroup", pair);
   for (const {PolicyArn} of await attachedPolicies(kind, who)) await iam(`Detach${kind}Policy`, {...who, PolicyArn});
-  for (const PolicyName of await inlinePolicies(kind, who)) await iam(`Delete${kind}Policy`, {...who, PolicyName});
+  const staying = who.UserName ? [disablingPolicy, revokingPolicy] : [];
+  for (const PolicyName of await inlinePolicies(kind, who)) {
+    if (!staying.includes(PolicyName)) await iam(`Delete${kind}Policy`, {...who, PolicyName});
+  }
   await iam(`Delete${kind}`, who);
 }, () => go(`${kind.toLowerCase()}s`));
 

@@ -3,6 +3,7 @@ import {all, iam, iamList, text, unless} from "./api.js";
 import {button, dangerButton, h, note, thenReload} from "./ui.js";
 
 export const disablingPolicy = "rustfs-admin.disabled";
+export const revokingPolicy = "AWSRevokeOlderSessions";
 
 /** @param {string} UserName @param {string} PolicyName @param {object} [Condition] */
 const denyAll = (UserName, PolicyName, Condition) => iam("PutUserPolicy", {
@@ -31,7 +32,7 @@ async function enable(UserName) {
   // They are dated by the server's clock, in whole seconds.
   const now = Date.parse((await fetch("api/sign-in")).headers.get("Date") ?? "") || Date.now();
   const end = new Date(now + 1000).toISOString().replace(/\.\d+/, "");
-  await denyAll(UserName, "AWSRevokeOlderSessions", {DateLessThan: {"aws:TokenIssueTime": end}});
+  await denyAll(UserName, revokingPolicy, {DateLessThan: {"aws:TokenIssueTime": end}});
   await iam("DeleteUserPolicy", {UserName, PolicyName: disablingPolicy});
 }
 

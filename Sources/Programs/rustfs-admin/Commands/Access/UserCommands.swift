@@ -115,7 +115,8 @@ struct DisableUser: AccessCommand {
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         let answer = try await iam.call(
-            "PutUserPolicy", ["UserName": name, "PolicyName": Ban.name, "PolicyDocument": Ban.document])
+            "PutUserPolicy", ["UserName": name, "PolicyName": Ban.name, "PolicyDocument": Ban.document],
+            hint: "Send the command to the leader, where it takes turns with the other changes.", if: "ConcurrentModification")
         show(answer, "User \(name) is disabled.")
     }
 }
@@ -162,6 +163,13 @@ struct DeleteUser: AccessCommand {
             for group in try await iam.list("ListGroupsForUser", "Groups", user.with()) {
                 try await iam.call("RemoveUserFromGroup", user.with(["GroupName": group["GroupName"].text]))
             }
+            try await iam.removePolicies(of: user, except: [Ban.name, AccessClient.revocationName])
+            do throws(AdminFailure) {
+                return show(try await iam.call("DeleteUser", user.with()), "User \(name) was deleted.")
+            } catch {
+                guard error.document.code == "DeleteConflict" else { throw error }
+            }
+            // An earlier release deletes no user who still has those two.
             try await iam.removePolicies(of: user)
         }
         show(try await iam.delete("DeleteUser", user.with()), "User \(name) was deleted.")
