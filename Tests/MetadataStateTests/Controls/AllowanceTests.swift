@@ -71,6 +71,20 @@ import Testing
         #expect(try harness.reader.quota(of: harness.bucket())?.metadata.growth == 0)
     }
 
+    @Test("The queue of a bucket of notes is not charged, whether or not the bucket is cached", arguments: [false, true])
+    func notes(isCached: Bool) throws {
+        let name = BucketControls.notesPrefix + "b"
+        var harness = try ApplyHarness(
+            coordinating: .unversioned, then: Self.allow(1 << 20), Sample.createBucket(name),
+            Sample.put(name, "k", Sample.external("1")))
+        try harness.count()
+        if !isCached { try harness.reload() }
+        try harness.make(Sample.put(name, "k"))
+        #expect(try harness.released(from: name) == ["1"])
+        #expect(try harness.quota().metadata.growth == 0)
+        try harness.expectConsistent()
+    }
+
     @Test("An older quota keeps its bytes until the upgrade, and then has room for what it inherits")
     func upgrade() throws {
         var harness = try ApplyHarness(coordinating: .enabled)

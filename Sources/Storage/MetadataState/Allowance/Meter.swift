@@ -47,7 +47,9 @@ final class Meter {
     static func payers(ofQueue bucket: [UInt8], _ account: [UInt8], _ reader: some KeyValueReader)
         throws(MetadataStoreFailure) -> [[UInt8]]
     {
-        var keys = [KeySchema.accountQuotaPrefix + account]
+        var keys: [[UInt8]] = []
+        // A bucket that is under no quota must have no payer, because the cache decides whether its plain puts are metered.
+        if !bucket.starts(with: BucketControls.notesPrefix.utf8) { keys.append(KeySchema.accountQuotaPrefix + account) }
         if let record = try StoredRecords.read(reader, bucket, in: KeySchema.buckets, BucketRecord.decode),
             record.owner.canonicalID.utf8.elementsEqual(account)
         {
