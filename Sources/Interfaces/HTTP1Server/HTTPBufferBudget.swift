@@ -41,13 +41,17 @@ package final class HTTPBufferBudget: Sendable {
     private let transfers: Pool
     private let calls: Pool
     let refusals = Atomic<Int>(0)
+    /// Set if the node has only this account, which then need not leave connections or calls to others.
+    let soleAccount: String?
 
     /// - Parameter byteCountMax: for `buffers`. The other pools are sized in proportion.
-    package init(byteCountMax: Int) {
+    package init(byteCountMax: Int, soleAccount: String? = nil) {
+        self.soleAccount = soleAccount
         buffers = Pool(byteCountMax: byteCountMax)
         messages = Pool(byteCountMax: byteCountMax / 2)
         transfers = Pool(byteCountMax: byteCountMax * 2)
-        calls = Pool(byteCountMax: byteCountMax)
+        // A share is half of its pool.
+        calls = Pool(byteCountMax: soleAccount == nil ? byteCountMax : byteCountMax * 2)
     }
 
     subscript(purpose: Purpose) -> Pool {

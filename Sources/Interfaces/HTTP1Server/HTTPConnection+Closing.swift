@@ -72,13 +72,16 @@ extension HTTPConnection {
             loop.counters.timeouts.increment()
             refuse(.headTimeout)
         case .responding:
-            let isRead = exchange.reservedByteCount > 0 || !isHurried && exchange.reservation == nil
+            // An upload with memory of its own is read even in a full share, and others may be waiting for that memory.
+            let hasRoom = !isHurried || exchange.keepsMemory && exchange.body?.hasReader == true
+            let isReserved = exchange.reservedByteCount > 0
+            let isRead = isReserved || hasRoom && exchange.reservation == nil
             guard isRead, exchange.body?.wantsInput(limits: server.limits) == true else {
                 // Nor here.
                 bodyWindow = HTTPByteWindow(start: now, byteCount: 0)
                 return
             }
-            guard isBodyTooSlow(now: now, isHurried: isHurried) else { return }
+            guard isBodyTooSlow(now: now, isHurried: isHurried && isReserved) else { return }
             loop.counters.timeouts.increment()
             exchange.keepsAlive = false
             exchange.body?.fail(.timedOut)

@@ -21,6 +21,11 @@ final class HTTPConnectionGate: Sendable {
         var refusedCount = 0
         /// Grows by the golden ratio: where it points is spread evenly over the list.
         var spread: UInt32 = 0
+
+        mutating func nextCandidate() -> HTTPPlace {
+            spread &+= 0x9E37_79B9
+            return taken[Int((UInt64(spread) * UInt64(taken.count)) >> 32)]
+        }
     }
 
     let limits: HTTPServerLimits
@@ -78,16 +83,39 @@ final class HTTPConnectionGate: Sendable {
         connectionCountMax + 2 * surplusCountMax(connectionCountMax)
     }
 
-    /// A busy connection is never evicted, so an account must leave a quarter of the places to the others.
+    /// A busy connection is never evicted, so an account must leave a quarter of the places to the others. At that limit,
+    /// one of its own silent connections makes way.
     fileprivate func assign(_ place: HTTPPlace, to account: String) -> Bool {
         let (id, countMax) = (ObjectIdentifier(place), limits.connectionCountMax - limits.connectionCountMax / 4)
-        return places.withLock { places in
-            if places.accounts[id] == account { return true }
-            guard places.accountCounts[account, default: 0] < countMax else { return false }
+        let (isAssigned, evicted) = places.withLock { places -> (Bool, HTTPPlace?) in
+            if places.accounts[id] == account { return (true, nil) }
+            let surplusCount = places.accountCounts[account, default: 0] - countMax
+            var evicted: HTTPPlace?
+            if surplusCount >= 0, account != budget.soleAccount {
+                // Those that make way count until they are closed.
+                guard surplusCount < limits.connectionCountMax / 8, let silent = Self.longestSilent(&places, of: account) else {
+                    return (false, nil)
+                }
+                silent.speak()
+                evicted = silent
+            }
             if let former = places.accounts.updateValue(account, forKey: id) { places.accountCounts[former, default: 1] -= 1 }
             places.accountCounts[account, default: 0] += 1
-            return true
+            return (true, evicted)
         }
+        evicted?.makeWay()
+        return isAssigned
+    }
+
+    private static func longestSilent(_ places: inout Places, of account: String) -> HTTPPlace? {
+        var found: (place: HTTPPlace, silentSince: UInt64)?
+        for _ in 0..<min(candidateCountMax, places.taken.count) {
+            let place = places.nextCandidate()
+            guard let silentSince = place.silentSince, places.accounts[ObjectIdentifier(place)] == account else { continue }
+            if let found, found.silentSince <= silentSince { continue }
+            found = (place, silentSince)
+        }
+        return found?.place
     }
 
     fileprivate func leave(_ place: HTTPPlace) {
@@ -115,8 +143,7 @@ final class HTTPConnectionGate: Sendable {
         let connectionCountMin = newcomer.connectionCount.load(ordering: .relaxed) + 1
         var found: (place: HTTPPlace, connectionCount: Int, silentSince: UInt64)?
         for _ in 0..<min(candidateCountMax, places.taken.count) {
-            places.spread &+= 0x9E37_79B9
-            let place = places.taken[Int((UInt64(places.spread) * UInt64(places.taken.count)) >> 32)]
+            let place = places.nextCandidate()
             let connectionCount = place.client.connectionCount.load(ordering: .relaxed)
             guard let silentSince = place.silentSince, connectionCount >= connectionCountMin || place.client === newcomer
             else { continue }

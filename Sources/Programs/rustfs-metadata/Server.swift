@@ -64,7 +64,10 @@ private struct Node: Service {
         self.server = server
         engineConfiguration = EngineConfiguration(server.configuration, logger: server.logger)
         connections = ConnectionLimits(budgeting: server.configuration, server.logger)
-        budget = HTTPBufferBudget(byteCountMax: server.configuration.s3.limits.bufferBytesMax)
+        let s3 = server.configuration.s3
+        let hasOneAccount = s3.users.allSatisfy { $0.canonicalID == s3.root.canonicalID }
+        budget = HTTPBufferBudget(
+            byteCountMax: s3.limits.bufferBytesMax, soleAccount: hasOneAccount ? s3.root.canonicalID : nil)
         recovery = Recovery(
             server.restart, probe: ResourceProbe(engineConfiguration), configurationFault: server.configurationFault,
             logger: server.logger)
