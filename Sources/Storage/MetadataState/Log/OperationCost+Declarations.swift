@@ -19,6 +19,8 @@ extension OperationCost {
     fileprivate static let documents = Self(reads: 6, writes: 5, bytes: 8 << 20)
     fileprivate static let lookup = Self(reads: 5, bytes: 3 * recordByteCount)
     fileprivate static let rewrite: Self = bucket + lookup + Self(writes: 1, bytes: 2 * recordByteCount)
+    /// Changes a version's record, which an allowance weighs before and after with its description.
+    fileprivate static let edit: Self = rewrite + Self(bytes: recordByteCount + 2 * VersionBody.externalByteCountMax)
     /// Takes or releases a stored body, in files or in an outside store.
     fileprivate static let body = Self(reads: 8, writes: 6, bytes: 8 << 10)
     fileprivate static let part: Self = body + Self(steps: 1, writes: 2)
@@ -45,10 +47,10 @@ extension RenameObject {
     }
 }
 
-extension UpdateObjectMetadata { var cost: OperationCost { .rewrite } }
-extension SetObjectTagging { var cost: OperationCost { .rewrite } }
-extension SetObjectACL { var cost: OperationCost { .rewrite } }
-extension SetObjectLock { var cost: OperationCost { .rewrite } }
+extension UpdateObjectMetadata { var cost: OperationCost { .edit } }
+extension SetObjectTagging { var cost: OperationCost { .edit } }
+extension SetObjectACL { var cost: OperationCost { .edit } }
+extension SetObjectLock { var cost: OperationCost { .edit } }
 extension RewrapKey { var cost: OperationCost { .rewrite } }
 extension CheckObject { var cost: OperationCost { .bucket + .lookup } }
 extension ReadObject { var cost: OperationCost { .bucket + .lookup + (withBody ? .partList : OperationCost()) } }
