@@ -106,6 +106,22 @@ import Testing
         #expect(try harness.keys() == ["k"])
     }
 
+    @Test("Lost bodies lead to their objects without a search, unless those share a list")
+    func findingLoss() throws {
+        var harness = try ApplyHarness(coordinating: .enabled, then: Sample.put("b", "a", Sample.stored(1)))
+        let upload = try harness.upload("k", parts: 100, external: false)
+        try harness.make(Sample.complete(upload, Array(1...99)))
+        let ids = try harness.storedBodyIDs()
+        let counting = CountingTransaction(harness.store.makeTransaction())
+        let lost = try harness.machine.objects(needing: [ids[0], ids[1]], in: counting)
+        #expect(lost.map(\.key) == [Sample.key("a"), Sample.key("k")])
+        #expect(counting.versionRanges.isEmpty)
+        #expect(try harness.reader.objects(needing: [ids[100]]).isEmpty, "the completion left this part out")
+
+        try harness.make(Sample.rename("k", to: "l"))
+        #expect(try harness.reader.objects(needing: [ids[1]]).map(\.key) == [Sample.key("k"), Sample.key("l")])
+    }
+
     @Test("A job queues all parts of an object, even if that is renamed between two pages", arguments: [false, true])
     func moving(renames: Bool) throws {
         var harness = try ApplyHarness(coordinating: .unversioned)
