@@ -47,7 +47,6 @@ extension MetadataService {
 
     /// A method that streams responses, and fails at the next one once its caller is disabled, deleted or expired.
     func whileCallerIsValid<Request: Message, Response: Message>(
-        isEndless: Bool = false,
         _ respond: @escaping @Sendable (Request, GRPCContext, GRPCResponseWriter<Response>) async throws -> Void
     ) -> GRPCMethod {
         .serverStream { [self] (message: Request, context: GRPCContext, writer: GRPCResponseWriter<Response>) in
@@ -55,9 +54,7 @@ extension MetadataService {
             do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
             var writer = writer
             writer.refusal = { [authority, identity] in
-                do throws(S3Error) { try authority.credentials.requireValid(identity, isEndless: isEndless) } catch {
-                    return GRPCStatus(error)
-                }
+                do throws(S3Error) { try authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
                 return nil
             }
             try await respond(message, context, writer)

@@ -113,9 +113,7 @@ extension MetadataService {
                 count += max(1, leases.count)
                 next = try requests.nextAtHand()
             }
-            do throws(S3Error) { try authority.credentials.requireValid(holder, isEndless: true) } catch {
-                throw GRPCStatus(error)
-            }
+            do throws(S3Error) { try authority.credentials.requireValid(holder) } catch { throw GRPCStatus(error) }
             let references: [LeaseReference] = batch.joined().map(holder.reference(toLease:))
             var times: ArraySlice<LeaseTime>
             do throws(EngineError) { times = try await coordinator.leases.keepAlive(references)[...] } catch {

@@ -58,7 +58,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
                 "ListMultipartUploads": GRPCMethod.unary(listMultipartUploads).reserving(Self.pageByteCount),
                 // The field is `operations.get`.
                 "Commit": GRPCMethod.unary(commit).reserving(Self.pageByteCount, ifField: [1, 6]),
-                "Watch": whileCallerIsValid(isEndless: true, watch).endless,
+                "Watch": whileCallerIsValid(watch).endless,
                 "ListReleasedBodies": GRPCMethod.unary(listReleasedBodies).reserving(Self.pageByteCount),
                 "AcknowledgeReleasedBodies": .unary(acknowledgeReleasedBodies),
                 "GrantLease": .unary(grantLease),

@@ -321,29 +321,6 @@ struct IAMServiceTests {
         }
     }
 
-    @Test("A transfer has an hour to finish after its session expires, and an endless stream has none")
-    func expiringSession() async throws {
-        let service = service()
-        var ann = try await makeUser("ann", service)
-        ann.service = "sts"
-        let made = try await send(
-            .POST, "/", "Action=GetSessionToken&DurationSeconds=900",
-            headers: ["Content-Type": "application/x-www-form-urlencoded"], by: ann, to: service)
-        var credentials = service.operations.access.credentials
-        let session = try credentials.credential(
-            accessKey: try Self.field("AccessKeyId", in: made.text), token: try Self.field("SessionToken", in: made.text),
-            nowMilliseconds: TestSigner.nowMilliseconds)
-        let cases: [(seconds: UInt64, isEndless: Bool, isValid: Bool)] = [
-            (899, true, true), (900, true, false), (4499, false, true), (4500, false, false),
-        ]
-        for (seconds, isEndless, isValid) in cases {
-            credentials.clock = { TestSigner.nowMilliseconds + 1000 * seconds }
-            let passed: Void? = try? credentials.requireValid(S3Identity(session), isEndless: isEndless)
-            let isAccepted = passed != nil
-            #expect(isAccepted == isValid, "after \(seconds) s")
-        }
-    }
-
     @Test("An upload that outlives its key is not stored", arguments: [10, 200_000])
     func longUpload(byteCount: Int) async throws {
         let service = service()

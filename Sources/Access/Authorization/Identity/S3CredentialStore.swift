@@ -90,7 +90,7 @@ package struct S3CredentialStore: Sendable {
     let rootAccount: String?
     package var recorded: (any RecordedCredentials)?
     /// Milliseconds UTC. It is set together with `recorded`.
-    package var clock: @Sendable () -> UInt64 = { 0 }
+    var clock: @Sendable () -> UInt64 = { 0 }
 
     /// - Parameter credentials: those of the configuration; of two with the same access key the first counts.
     package init(_ credentials: [S3Credential]) {
@@ -111,16 +111,11 @@ package struct S3CredentialStore: Sendable {
         credentials[accessKey].map { AccountID(of: $0.owner).text }
     }
 
-    /// Clients use a session until shortly before it expires, and count on finishing the transfers that they have begun.
-    private static let sessionGraceMilliseconds: UInt64 = 3_600_000
-
     /// For each step of a request that can take long. It looks at the newest state that this node has.
-    /// - Parameter isEndless: the request has no end of its own, so it gets no time to finish after its session has expired.
     /// - Throws: if the caller has been disabled or deleted, or has expired, since the request was verified.
-    package func requireValid(_ identity: S3Identity, isEndless: Bool = false) throws(S3Error) {
+    package func requireValid(_ identity: S3Identity) throws(S3Error) {
         guard let caller = identity.recorded else { return }
-        let grace: UInt64 = caller.token == nil || isEndless ? 0 : Self.sessionGraceMilliseconds
-        _ = try recorded?.renewed(caller, accessKey: identity.accessKey, nowMilliseconds: max(clock(), grace) - grace)
+        _ = try recorded?.renewed(caller, accessKey: identity.accessKey, nowMilliseconds: clock())
     }
 
     /// Every interface finds its callers here.
