@@ -286,7 +286,8 @@ struct IAMServiceTests {
         let policy = "UserName=ann&PolicyArn=arn:aws:iam::aws:policy/readwrite"
         #expect(try await perform("Action=AttachUserPolicy&\(policy)", to: service).status == 200)
         let change: @Sendable () async -> Void = {
-            let call = isRevoked ? "DetachUserPolicy&\(policy)" : "CreateUser&UserName=u\(engine.appliedIndex ?? 0)"
+            let call =
+                isRevoked ? "DetachUserPolicy&\(policy)" : "CreateUser&UserName=u\(engine.accessRecords.version?.index ?? 0)"
             let status = try? await perform("Action=" + call, to: service).status
             #expect(status == 200)
         }
