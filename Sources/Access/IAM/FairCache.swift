@@ -34,13 +34,14 @@ package struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         shares[account, default: Share()].keys.append(key)
         shares[account]?.byteCount += size
         byteCount += size
-        while byteCount > byteCountMax, let victim = nextVictim() { remove(victim) }
+        while byteCount > byteCountMax, let victim = nextVictim(sparing: key) { remove(victim) }
     }
 
-    private mutating func nextVictim() -> Key? {
+    private mutating func nextVictim(sparing newest: Key) -> Key? {
         guard let keys = shares.values.max(by: { $0.byteCount < $1.byteCount })?.keys else { return nil }
         scatter &+= 0x9E37_79B9_7F4A_7C15
-        return keys[Int(scatter >> 32) % keys.count]
+        let place = Int(scatter >> 32) % keys.count
+        return keys[keys[place] == newest ? (place + 1) % keys.count : place]
     }
 
     private mutating func remove(_ key: Key) {
