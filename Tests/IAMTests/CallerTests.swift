@@ -113,7 +113,7 @@ struct CallerTests {
 
     @Test("The cache gives what the text says, also when it forgets")
     func cache() throws {
-        let cache = PolicyCache(byteCountMax: 4000)
+        let cache = PolicyCache(byteCountMax: 2500)
         let texts = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"].map { World.allow($0) }
         for round in 0..<30 {
             for (text, action) in zip(texts, [Action.getObject, .putObject, .deleteObject]) {
