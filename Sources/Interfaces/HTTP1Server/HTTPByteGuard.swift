@@ -49,7 +49,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
     /// Whose share the next responses count against.
     var client: MemoryShare
     private var context: ChannelHandlerContext?
-    private var mode = Mode.head
+    @safe @exclusivity(unchecked) private var mode = Mode.head
     private var held = ByteBuffer()
     /// Called directly: a `ByteToMessageHandler` would gather the bytes a second time. The decoder must not be re-entered, which
     /// `isDelivering` sees to in that handler's place.
@@ -59,23 +59,23 @@ final class HTTPByteGuard: ChannelInboundHandler {
     /// Small parts of responses until the next flush.
     private var joined = ByteBuffer()
     /// Passed on, and not counted as held yet.
-    private var uncountedByteCount = 0
+    @safe @exclusivity(unchecked) private var uncountedByteCount = 0
     /// Passed on and counted; they have not left.
-    private(set) var unsentByteCount = 0
+    @safe @exclusivity(unchecked) private(set) var unsentByteCount = 0
     /// Passed on since the connection began.
-    private(set) var writtenByteCount = 0
-    private var isDelivering = false
+    @safe @exclusivity(unchecked) private(set) var writtenByteCount = 0
+    @safe @exclusivity(unchecked) private var isDelivering = false
     /// More is held than one turn of the event loop may use: the next turn goes on, and nothing is read before.
-    private(set) var isPausing = false
+    @safe @exclusivity(unchecked) private(set) var isPausing = false
     /// The end of a head was handed over, and the connection has not said what follows.
-    private var awaitsVerdict = false
+    @safe @exclusivity(unchecked) private var awaitsVerdict = false
 
     // The lines since the head's or chunked body's first byte.
     private var line = HTTPLineCounter()
-    private var emptyLineCount = 0
+    @safe @exclusivity(unchecked) private var emptyLineCount = 0
     /// Complete lines of the head, the request line among them.
-    private var lineCount = 0
-    private var headersByteCount = 0
+    @safe @exclusivity(unchecked) private var lineCount = 0
+    @safe @exclusivity(unchecked) private var headersByteCount = 0
 
     init(limits: HTTPServerLimits, counters: HTTPServerCounters, client: MemoryShare) {
         self.limits = limits

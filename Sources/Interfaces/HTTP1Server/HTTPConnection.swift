@@ -60,10 +60,10 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     let addressShare: MemoryShare
     /// Of the last authenticated request.
     var account: AccountShare?
-    private(set) var payer = Payer.address
+    @safe @exclusivity(unchecked) private(set) var payer = Payer.address
 
     var context: ChannelHandlerContext?
-    var phase = Phase.awaitingHead
+    @safe @exclusivity(unchecked) var phase = Phase.awaitingHead
     /// A head that came when there was no room left; and whether its message has ended.
     private var parked: (head: HTTPRequestHead, hasEnded: Bool)?
     /// The request whose body is being collected.
@@ -76,25 +76,25 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     private var peerCertificate: String??
 
     /// When the present phase has lasted too long (`awaitingHead`, `draining`, `closing`, `lingering`).
-    var deadline: NIODeadline
+    @safe @exclusivity(unchecked) var deadline: NIODeadline
     /// `deadline` is that of a head whose first byte has arrived.
-    var isHeadTimed = false
+    @safe @exclusivity(unchecked) var isHeadTimed = false
     var bodyWindow = HTTPByteWindow()
     /// While bytes wait for the client to read them.
     var sendWindow: HTTPByteWindow?
     /// Bytes of the present request's body that were discarded.
     var drainedByteCount = 0
 
-    var isWritable = true
+    @safe @exclusivity(unchecked) var isWritable = true
     /// What the budget has been told of, but for bytes on their way out, which `input` counts.
-    private var heldByteCount = 0
+    @safe @exclusivity(unchecked) private var heldByteCount = 0
     private var isAwaitingRoom = false
     /// A piece of a streamed response is written, and flushed after its producer went on: `flushSoon` would flush it before.
     var isPieceFlushScheduled = false
-    private var isReadOutstanding = false
+    @safe @exclusivity(unchecked) private var isReadOutstanding = false
     /// Parts of requests are coming in; `inputTaken()` follows.
-    private var isTakingInput = false
-    private var needsFlush = false
+    @safe @exclusivity(unchecked) private var isTakingInput = false
+    @safe @exclusivity(unchecked) private var needsFlush = false
 
     /// - Parameter input: the guard in the same channel.
     init(server: HTTPServerPart, input: HTTPByteGuard, isSecure: Bool, place: HTTPPlace) {

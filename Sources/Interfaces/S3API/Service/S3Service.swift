@@ -100,10 +100,15 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.routed
             )
-            if call.request.room?.enter(as: admitted.request.facts.identity.owner.canonicalID) == false {
-                return waitForRoom(with: admitted, call)
+            let account = admitted.request.facts.identity.owner.canonicalID
+            if call.request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
+            if let gate = authority.gate {
+                let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
+                call.work = admitted.request.facts.timedWork(byteCount: byteCount)
+                call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
+                if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
             }
-            return try replyInTurn(to: consume admitted, &call)
+            return try reply(to: consume admitted, call)
         } catch {
             // The key may have been made on another node a moment ago.
             guard !call.isNewest, error.isUnknownCredential else {
@@ -124,33 +129,19 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
-    /// Holds a request until its account has memory for it.
+    /// Holds a request until its account has memory for it. It is then verified again, because its caller may have been disabled.
     @inline(never)
-    private func waitForRoom(with admitted: AdmittedRequest, _ call: S3Call) -> HTTPReply {
+    private func waitForRoom(of account: String, _ call: S3Call) -> HTTPReply {
         .promised { [self] promise in
-            call.request.room?.wait(as: admitted.request.identity.owner.canonicalID) { isAdmitted in
+            call.request.room?.wait(as: account) { isAdmitted in
                 promise.complete { [self] in
                     guard isAdmitted else { return .now(response(.failure(.beyondShare), call)) }
                     var resumed = call
-                    do throws(S3Error) {
-                        try authority.credentials.requireValid(admitted.request.identity)
-                        return try replyInTurn(to: admitted, &resumed)
-                    } catch { return .now(response(.failure(error), resumed)) }
+                    resumed.request.room = nil
+                    return reply(to: resumed)
                 }
             }
         }
-    }
-
-    @inline(__always)
-    private func replyInTurn(to admitted: consuming AdmittedRequest, _ call: inout S3Call) throws(S3Error) -> HTTPReply {
-        let admitted = consume admitted
-        if let gate = authority.gate {
-            let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
-            call.work = admitted.request.facts.timedWork(byteCount: byteCount)
-            call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
-            if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
-        }
-        return try reply(to: consume admitted, call)
     }
 
     /// Holds a request beyond its tenant's share until the gate admits or refuses it.
@@ -410,7 +401,7 @@ extension S3Error {
 
 /// A request that has come in, and since when.
 private struct S3Call: Sendable {
-    let request: HTTPRequest
+    var request: HTTPRequest
     let requestID: String
     let begin = NIODeadline.now()
     /// Nil: the request names none.
