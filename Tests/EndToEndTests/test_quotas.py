@@ -103,7 +103,8 @@ def test_an_allowance_bounds_metadata_and_request_records(node):
 
     def commit(request_id):
         operations = [{"get": {"bucket": "heavy", "key": "read"}}] * 8 + [{"delete": {"bucket": "heavy", "key": "absent"}}]
-        store.Commit(operations=operations, headers=[("x-rustfs-request-id", request_id)])
+        store.metadata[1:] = [("x-rustfs-request-id", request_id)]
+        store.Commit(operations=operations)
 
     quota(node, "set", "--account", owner, "--bytes", "1MiB")
     wait_until(lambda: not shown()["counting"], 20, shown)
