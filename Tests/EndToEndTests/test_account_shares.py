@@ -92,9 +92,17 @@ def test_unread_results_and_streams(start):
             stack.enter_context(unread_calls(server, method, message))
         assert_another_account_is_served(server)
         assert server.resident_bytes() - before < 120 * MIB
-        wait_until(lambda: pools(server)["calls"] >= 8 * MIB, 30, "the calls fill their share")
-        with pytest.raises(grpc.RpcError, match="too many open calls"):
-            Store(server.grpc_address).GetBucket(bucket="greedy")
+
+        def is_refused():
+            # A share depends on what the others hold, so it has grown since their calls ended.
+            stack.enter_context(unread_calls(server, "Watch", calls["Watch"]))
+            try:
+                Store(server.grpc_address).GetBucket(bucket="greedy", timeout=1)
+            except grpc.RpcError as error:
+                return "too many open calls" in error.details()
+
+        wait_until(is_refused, 30, "the calls fill their share")
+        assert pools(server)["calls"] < 9 * MIB
     assert_all_comes_back(server)
 
 
