@@ -94,8 +94,8 @@ def test_unread_results_and_streams(start):
         assert server.resident_bytes() - before < 120 * MIB
 
         def is_refused():
-            # A share depends on what the others hold, so it has grown since their calls ended.
-            stack.enter_context(unread_calls(server, "Watch", calls["Watch"]))
+            # A stream needs more room than a unary call, so refused streams may have left a place.
+            stack.enter_context(unread_calls(server, "Commit", calls["Commit"]))
             try:
                 Store(server.grpc_address).GetBucket(bucket="greedy", timeout=1)
             except grpc.RpcError as error:
