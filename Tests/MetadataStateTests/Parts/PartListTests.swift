@@ -117,6 +117,7 @@ import Testing
         #expect(lost.map(\.key) == [Sample.key("a"), Sample.key("k")])
         #expect(counting.versionRanges.isEmpty)
         #expect(try harness.reader.objects(needing: [ids[100]]).isEmpty, "the completion left this part out")
+        #expect(try harness.reader.objectName(needing: ids[100]) == nil)
 
         try harness.make(Sample.rename("k", to: "l"))
         #expect(try harness.reader.objects(needing: [ids[1]]).map(\.key) == [Sample.key("k"), Sample.key("l")])
@@ -136,6 +137,25 @@ import Testing
         #expect(try harness.make(page) == .number(0))
         try harness.tidy()
         #expect(try queuedCount() == 1100)
+    }
+
+    @Test("A restore does not read an old manifest again for each of its parts", arguments: [false, true])
+    func restoring(isLinked: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        harness.keepsLastGoodCopy = false
+        try harness.putObject("k", parts: 300, external: false)
+        harness.keepsLastGoodCopy = true
+        try harness.putObject("new", parts: 17, external: true)
+        let link = try #require(try harness.reader.unlistedManifest(from: KeySchema.firstManifest).request)
+        if isLinked { try harness.make(link.change) }
+        let (ids, saved) = (try harness.storedBodyIDs(), harness.reader)
+        let counting = CountingTransaction(harness.store.makeTransaction())
+        let reader = MetadataReader(counting, tier: .all)
+        #expect(try reader.displacing(among: ids, in: reader).isEmpty)
+        #expect(counting.work.byteCount < 2000 * ids.count)
+
+        try harness.putObject("k", parts: 17, external: false)
+        #expect(try harness.reader.displacing(among: ids, in: saved) == Set(ids))
     }
 
     @Test("The check notices a missing list or task", arguments: [false, true])

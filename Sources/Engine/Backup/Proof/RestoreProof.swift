@@ -191,10 +191,11 @@ package struct RestoreProof: Sendable {
             let view = try await Self.view(of: finder.cluster)
             let searches = try await read(snapshot) { [open] saved throws(MetadataReadError) in
                 let running = view.map { MetadataReader($0.snapshot, tier: .all) }
+                let displacing: Set<BodyID> = try running?.displacing(among: open.map { $0.id }, in: saved) ?? []
                 return try open.map { item throws(MetadataReadError) in
                     try BodySearch(
-                        for: item.id, in: saved, replacing: running, claimed: claimed, listed: listed[item.id] ?? [],
-                        after: item.previous)
+                        for: item.id, in: saved, replacing: running, displacing: displacing, claimed: claimed,
+                        listed: listed[item.id] ?? [], after: item.previous)
                 }
             }
             open = []

@@ -4,7 +4,7 @@ import KeyValueStore
 extension MetadataReader {
     /// The `bucket/key` of the version that needs a body, if the body's reference names one.
     package func objectName(needing body: BodyID) throws(MetadataReadError) -> String? {
-        guard case .version(let key)? = try owner(of: body), let id = unsafe KeySchema.bucketID(in: key.span.bytes),
+        guard case .version(let key)? = try owners(of: [body])[body], let id = unsafe KeySchema.bucketID(in: key.span.bytes),
             let name = unsafe KeySchema.objectKey(in: key.span.bytes)
         else { return nil }
         var buckets = try cursor(in: KeySchema.buckets, from: [], to: [0xFF])

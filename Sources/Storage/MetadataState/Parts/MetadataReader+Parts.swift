@@ -20,34 +20,46 @@ extension MetadataReader {
         return try record(KeySchema.descriptions(ofList: list), in: KeySchema.manifests) { $0.copy(0..<$0.byteCount) }
     }
 
-    func hasPartLists() throws(MetadataReadError) -> Bool {
-        try cursor(in: KeySchema.system, from: KeySchema.partListPrefix, to: KeySchema.past(KeySchema.partListPrefix)).isValid
+    /// What needs each body now. The reference of a body in a list still names what needed it before. Reads each manifest once.
+    /// - Returns: `.versions` where that cannot be told without a search.
+    func owners(of ids: some Sequence<BodyID>) throws(MetadataReadError) -> [BodyID: BodyReference.Owner] {
+        var owners: [BodyID: BodyReference.Owner] = [:]
+        var named: [[UInt8]: [BodyID]] = [:]
+        for id in ids {
+            switch try bodyReference(id)?.owner {
+            case .part(let key)?: owners[id] = try owner(ofPart: key)
+            case .version(let key)?: named[key, default: []].append(id)
+            case let other: owners[id] = other
+            }
+        }
+        for (key, ids) in named {
+            let own = try unsharedBodies(at: key)
+            for id in ids { owners[id] = own.contains(id) ? .version(key: key) : .versions(count: 1) }
+        }
+        return owners
     }
 
-    /// What needs a body now. The reference of a body in a list still names what needed it before.
-    /// - Returns: `.versions` if that cannot be told without a search.
-    func owner(of id: BodyID) throws(MetadataReadError) -> BodyReference.Owner? {
-        let named = try bodyReference(id)?.owner
-        switch named {
-        case .part(let key)?:
-            guard let upload = unsafe KeySchema.part(in: key.span.bytes)?.upload,
-                let list = try record(KeySchema.partList(upload), in: KeySchema.system, PartList.decode), list.versionCount > 0
-            else { return named }
-            let completed = try record(KeySchema.completed(upload), in: KeySchema.system, CompletedRecord.decode)
-            guard let completed, list.versionCount == 1 else { return .versions(count: list.versionCount) }
-            return .version(key: completed.versionKey)
-        case .version(let key)?:
-            if try record(key, in: KeySchema.objects, VersionRecord.decode)?.bodyID == id { return named }
-            guard try hasPartLists() else { return named }
-            if let list = try record(key, in: KeySchema.manifests, StoredManifest.decode)?.list,
-                let count = try record(KeySchema.partList(list), in: KeySchema.system, PartList.decode)?.versionCount, count > 1
-            {
-                return .versions(count: count)
-            }
-            let parts = try manifest(at: key)?.parts ?? []
-            return parts.contains { $0.record.storedBodyID == id } ? named : .versions(count: 1)
-        case .versions?, nil: return named
-        }
+    private func owner(ofPart key: [UInt8]) throws(MetadataReadError) -> BodyReference.Owner {
+        guard let (upload, number) = unsafe KeySchema.part(in: key.span.bytes),
+            let list = try record(KeySchema.partList(upload), in: KeySchema.system, PartList.decode), list.versionCount > 0
+        else { return .part(key: key) }
+        let clearing = try record(KeySchema.partTask(PartTask.ID(.clearUpload, upload)), in: KeySchema.system, PartTask.decode)
+        if clearing?.kept.contains(number) == false { return .part(key: key) }
+        let completed = try record(KeySchema.completed(upload), in: KeySchema.system, CompletedRecord.decode)
+        guard let completed, list.versionCount == 1 else { return .versions(count: list.versionCount) }
+        return .version(key: completed.versionKey)
+    }
+
+    /// None if the version is gone, or shares its list.
+    private func unsharedBodies(at key: [UInt8]) throws(MetadataReadError) -> Set<BodyID> {
+        if let single = try record(key, in: KeySchema.objects, VersionRecord.decode)?.bodyID { return [single] }
+        let stored = try record(key, in: KeySchema.manifests, StoredManifest.decode)
+        if case .whole(let whole)? = stored { return Set(whole.parts.compactMap { $0.record.storedBodyID }) }
+        guard let list = stored?.list,
+            try record(KeySchema.partList(list), in: KeySchema.system, PartList.decode)?.versionCount == 1,
+            let listed = try manifest(at: key)
+        else { return [] }
+        return Set(listed.parts.compactMap { $0.record.storedBodyID })
     }
 
     // MARK: Background work

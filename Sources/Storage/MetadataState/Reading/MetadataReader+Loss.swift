@@ -24,27 +24,18 @@ extension MetadataReader {
 
     /// In the order of the store. Reads all versions if several share one of the bodies, because its reference does not name them.
     package func objects(needing bodies: Set<BodyID>) throws(MetadataReadError) -> [LostObject] {
-        var named: [[UInt8]: Set<BodyID>] = [:]
+        var versionKeys: Set<[UInt8]> = []
         var (partKeys, isShared) = ([UploadID: [UInt16]](), false)
-        for id in bodies {
-            switch try bodyReference(id)?.owner {
-            case nil: break
-            case .versions?: isShared = true
-            case .version(let key)?: named[key, default: []].insert(id)
-            case .part(let key)?:
+        for owner in try owners(of: bodies).values {
+            switch owner {
+            case .versions: isShared = true
+            case .version(let key): versionKeys.insert(key)
+            case .part(let key):
                 guard let (upload, number) = unsafe KeySchema.part(in: key.span.bytes) else { throw .malformedKey }
-                if try record(KeySchema.partList(upload), in: KeySchema.system, PartList.decode) == nil {
-                    partKeys[upload, default: []].append(number)
-                } else if let completed = try record(KeySchema.completed(upload), in: KeySchema.system, CompletedRecord.decode)
-                {
-                    named[completed.versionKey, default: []].insert(id)
-                } else {
-                    isShared = true
-                }
+                partKeys[upload, default: []].append(number)
             }
         }
-        for (key, ids) in named where !isShared { isShared = try !isOnlyVersion(key, needing: ids) }
-        let versionKeys: Set<[UInt8]> = try isShared ? versions(needing: bodies) : Set(named.keys)
+        if isShared { versionKeys = try versions(needing: bodies) }
 
         let names = try bucketNames()
         var found: [LostObject] = []
@@ -75,18 +66,6 @@ extension MetadataReader {
             try uploads.step()
         }
         return found
-    }
-
-    /// The reference of a body in a part list may name a key that shares the list by now, or has another object.
-    private func isOnlyVersion(_ key: [UInt8], needing ids: Set<BodyID>) throws(MetadataReadError) -> Bool {
-        if let single = try record(key, in: KeySchema.objects, VersionRecord.decode)?.bodyID { return ids == [single] }
-        if let list = try record(key, in: KeySchema.manifests, StoredManifest.decode)?.list,
-            try record(KeySchema.partList(list), in: KeySchema.system, PartList.decode)?.versionCount != 1
-        {
-            return false
-        }
-        let needed: [BodyID] = try manifest(at: key)?.parts.compactMap { $0.record.storedBodyID } ?? []
-        return ids.isSubset(of: needed)
     }
 
     private func versions(needing bodies: Set<BodyID>) throws(MetadataReadError) -> Set<[UInt8]> {

@@ -48,18 +48,19 @@ package struct BodySearch: Sendable {
 
     /// - Parameters:
     ///   - runningState: a linearizable view. Nil for a restore into a directory.
+    ///   - displacing: see `MetadataReader.displacing`.
     ///   - claimed: the stores that have accepted the restore's claim.
     ///   - listed: copies that listings have shown.
     package init<Reader: KeyValueReader>(
         for id: BodyID, in savedState: MetadataReader<Reader>, replacing runningState: MetadataReader<Reader>?,
-        claimed: Set<String>, listed: [OutsideCopy] = [], after previous: BodySearch? = nil
+        displacing: Set<BodyID>, claimed: Set<String>, listed: [OutsideCopy] = [], after previous: BodySearch? = nil
     ) throws(MetadataReadError) {
         guard let saved = try savedState.bodyReference(id) else { throw .failed(.corruption, "a body has no reference") }
         let running = try runningState?.bodyReference(id)
         (body, self.saved, self.running) = (StoredBody(id: id, length: saved.length), saved, running)
         let marks: [Bool?] = [try runningState?.isLost(id), try savedState.isLost(id)]
         isMarkedLost = runningState != nil && marks.contains(true)
-        displacesObject = try runningState?.hasOtherObject(than: saved, of: id, in: savedState) ?? false
+        displacesObject = displacing.contains(id)
         // A body that moves during a search can be missed in both of its places.
         missCount = previous.map { $0.running?.copy == running?.copy ? $0.missCount + 1 : 0 } ?? 0
         if missCount == Self.missCountMax { return }

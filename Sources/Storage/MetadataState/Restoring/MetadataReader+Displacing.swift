@@ -1,10 +1,20 @@
-import BodyIdentity
+package import BodyIdentity
 import KeyValueStore
 
 extension MetadataReader {
-    /// Whether a saved body is the newest content of a key that has other content in this state.
-    func hasOtherObject(than saved: BodyReference, of id: BodyID, in savedState: Self) throws(MetadataReadError) -> Bool {
-        let savedOwner = try savedState.owner(of: id) ?? saved.owner
+    /// Those saved bodies that are the newest content of a key that has other content in this state.
+    package func displacing(among ids: [BodyID], in savedState: Self) throws(MetadataReadError) -> Set<BodyID> {
+        let running = try owners(of: ids)
+        var found: Set<BodyID> = []
+        for (id, owner) in try savedState.owners(of: ids) {
+            if try hasOtherObject(than: owner, in: savedState, runningOwner: running[id]) { found.insert(id) }
+        }
+        return found
+    }
+
+    private func hasOtherObject(
+        than savedOwner: BodyReference.Owner, in savedState: Self, runningOwner: BodyReference.Owner?
+    ) throws(MetadataReadError) -> Bool {
         switch savedOwner {
         case .part: return false
         // The reference does not say which keys share the body.
@@ -16,7 +26,7 @@ extension MetadataReader {
             guard try savedState.newestContent(of: name, in: bucket) == key,
                 let ours = try counterpart(of: bucket, in: savedState), let newest = try newestContent(of: name, in: ours)
             else { return false }
-            return try owner(of: id) != savedOwner || newest != key
+            return runningOwner != savedOwner || newest != key
         }
     }
 

@@ -55,7 +55,9 @@ extension Simulation {
     }
 
     private func search(for id: BodyID, after previous: BodySearch?, _ proof: SimulatedProof) throws {
-        let search = try BodySearch(for: id, in: proof.saved, replacing: committed, claimed: proof.claimed, after: previous)
+        let displacing: Set<BodyID> = try committed?.displacing(among: [id], in: proof.saved) ?? []
+        let search = try BodySearch(
+            for: id, in: proof.saved, replacing: committed, displacing: displacing, claimed: proof.claimed, after: previous)
         try advance(search, getsFalseAnswers: previous == nil && restoreRandom.chance(1, in: 4), proof)
     }
 
