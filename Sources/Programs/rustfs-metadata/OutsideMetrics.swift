@@ -26,7 +26,7 @@ extension Coordinator {
             .gauge("outside_upload_buffer_bytes", "Memory held for uploads to outside stores.", figures.bufferedByteCount),
             .gauge("outside_moves_pending", "Bodies that are queued to move, in the whole cluster.", queued.count),
             .gauge("outside_moves_pending_bytes", "The size of the bodies that are queued to move.", queued.bytes),
-            .gauge("outside_move_jobs", "Buckets whose bodies are still being queued.", jobCount),
+            .gauge("outside_move_jobs", "Buckets and objects whose bodies are still being queued.", jobCount),
             .gauge("outside_moves_failing", "Bodies whose move this node has to retry.", moved.failingCount),
             .counter("outside_moved", "Bodies that this node has moved.", moved.movedCount),
             .counter("outside_moved_bytes", "Bytes that this node has moved.", moved.movedByteCount),

@@ -158,6 +158,25 @@ import Testing
         #expect(try harness.reader.displacing(among: ids, in: saved) == Set(ids))
     }
 
+    @Test("A waiting task counts as a move, and does not undo a later one", arguments: [nil, BodyPlace.store("far")])
+    func redirecting(source: BodyPlace?) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        try harness.putObject("k", parts: 600, external: false)
+        let page = MetadataChange.outside(.advanceJob(bucket: "b"))
+        try harness.make(.outside(.register(store: "far", id: Self.store, lineage: Self.store)))
+        try harness.makeEach([.outside(.place(bucket: "b", .store("far"), move: true)), Sample.rename("k", to: "a")])
+        try harness.make(.outside(.place(bucket: "b", nil, move: false)))
+        try harness.expectConsistent()
+        #expect(try harness.reader.queueingBuckets().map(\.bucket) == ["b"])
+        #expect(harness.machine.outside?.neededStores == ["far"])
+
+        try harness.make(.outside(.place(bucket: "b", .local, move: true, from: source)))
+        try harness.makeEach([page, page, page, page])
+        try harness.tidy()
+        #expect(harness.machine.outside?.jobCount == 0)
+        #expect(harness.machine.outside?.neededStores == [])
+    }
+
     @Test("The check notices a missing list or task", arguments: [false, true])
     func checking(isDeleted: Bool) throws {
         var harness = try ApplyHarness(coordinating: .unversioned)

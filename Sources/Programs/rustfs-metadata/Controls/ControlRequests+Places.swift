@@ -61,10 +61,7 @@ extension ControlRequests {
         var moves = MovesDocument()
         guard let queued else { return moves }
         (moves.pending, moves.pendingBytes) = (queued.count, queued.bytes)
-        if try reader.outsideState()?.jobCount != 0 {
-            let jobs = try reader.placements().filter { $0.job != nil && isWanted($0) }
-            moves.buckets = jobs.prefix(Self.movingBucketCountMax).map(\.bucket)
-        }
+        moves.buckets = try reader.queueingBuckets().filter(isWanted).prefix(Self.movingBucketCountMax).map(\.bucket)
         if moves.pending > 0 { moves.problem = coordinator.mover.figures.problem }
         return moves
     }

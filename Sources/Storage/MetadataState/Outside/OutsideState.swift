@@ -10,6 +10,7 @@ package struct OutsideState: FieldRecord {
     package var defaultPlace = BodyPlace.local
     /// Bodies that are queued to move back to the nodes.
     package var returns = BodyCount()
+    /// Of buckets, and of part tasks.
     package var jobCount: UInt64 = 0
 
     package init(lineage: OutsideID) { lineages = OutsideLineages(own: lineage) }
@@ -146,5 +147,11 @@ extension BucketPlacement: OutsideCounted {
         let step = UInt64(truncatingIfNeeded: times)
         if job != nil { state.jobCount &+= step }
         for name in [place?.store, job?.target.store] { state.update(store: name) { $0.placementCount &+= step } }
+    }
+}
+
+extension PartTask: OutsideCounted {
+    func count(in state: inout OutsideState, times: Int) {
+        BucketPlacement(bucket: bucket, place: nil, job: move).count(in: &state, times: times)
     }
 }

@@ -72,6 +72,25 @@ extension MetadataReader {
         try page(behind: KeySchema.placementPrefix, after: nil, countMax: .max)
     }
 
+    /// The buckets whose bodies are still being queued, by their own job or by a part task.
+    package func queueingBuckets() throws(MetadataReadError) -> [BucketPlacement] {
+        guard let jobCount = try outsideState()?.jobCount, jobCount > 0 else { return [] }
+        let all = try placements()
+        var found = all.filter { $0.job != nil }
+        var (count, names) = (found.count, Set(found.map(\.bucket)))
+        var tasks = try cursor(
+            in: KeySchema.system, from: KeySchema.partTaskPrefix, to: KeySchema.past(KeySchema.partTaskPrefix))
+        while tasks.isValid, count < jobCount {
+            let task = try tasks.decodeValue(PartTask.decode)
+            try tasks.step()
+            if task.move == nil { continue }
+            count += 1
+            guard names.insert(task.bucket).inserted else { continue }
+            found.append(all.first { $0.bucket == task.bucket } ?? BucketPlacement(bucket: task.bucket, place: nil))
+        }
+        return found
+    }
+
     /// Where a new body goes unless its storage class selects a store.
     package func place(of bucket: BucketRecord) throws(MetadataReadError) -> BodyPlace {
         if let place = try placement(of: bucket)?.place { return place }

@@ -10,6 +10,7 @@ extension MetadataStateMachine {
         if let id = version.bodyID { _ = try enqueue(id, for: move, &writer, &effects) }
         guard version.head.flags.hasStoredParts else { return }
         if let link = try linkIfCostly(version, in: bucket, &writer) {
+            _ = try setCounted(PartTask?.none, for: KeySchema.partTask(PartTask.ID(.joinJob, link.list)), &writer)
             var task = PartTask(PartTask.ID(kind, link.list), key: version.key, in: bucket)
             task.move = MoveJob(target: move.target, source: move.source)
             return try start(task, partCount: Int(version.head.etag.partCount), context, &writer, &effects)

@@ -23,7 +23,7 @@ extension MetadataStateMachine {
             outside?.defaultPlace = place
         case .place(let bucket, let place, let move, let source):
             try placeBucket(bucket, in: place, move: move, from: source, &writer)
-        case .advanceJob(let bucket): return try advanceJob(of: bucket, &writer, &effects) ? 1 : 0
+        case .advanceJob(let bucket): return try advanceJob(of: bucket, context, &writer, &effects) ? 1 : 0
         case .finishMove(let copy): return try finishMove(copy, &writer, &effects) ? 1 : 0
         case .beginReturn(let body): return try beginReturn(body, &writer, &effects)
         case .finishReturn(let body, let begun, _): try finishReturn(body, begun: begun, &writer)

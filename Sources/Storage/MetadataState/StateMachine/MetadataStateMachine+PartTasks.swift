@@ -33,7 +33,7 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         if partCount <= partAllowance { return try run(task, context, &writer, &effects) }
-        try writer.update(KeySchema.partTask(task.id)) { $0 = task }
+        _ = try setCounted(task, for: KeySchema.partTask(task.id), &writer)
     }
 
     /// Goes on until the task is done or the allowance is used up.
@@ -45,11 +45,17 @@ extension MetadataStateMachine {
         switch task.id.kind {
         case .clearUpload: next = try clearUpload(task, context, &writer, &effects)
         case .releaseList: next = try releaseList(task, context, &writer, &effects)
-        case .transition, .joinJob: next = try queueList(task, &writer, &effects)
+        case .transition: next = try queueList(task, &writer, &effects)
+        case .joinJob:
+            // A waiting transition is older, or it would have removed this task. It leaves no allowance until it is done.
+            if let earlier: PartTask = try writer.record(KeySchema.partTask(PartTask.ID(.transition, task.id.subject))) {
+                try run(earlier, context, &writer, &effects)
+            }
+            next = try queueList(task, &writer, &effects)
         }
         var rest: PartTask? = task
         if let next { rest?.nextNumber = next } else { rest = nil }
-        try writer.update(KeySchema.partTask(task.id)) { $0 = rest }
+        _ = try setCounted(rest, for: KeySchema.partTask(task.id), &writer)
     }
 
     // Each of these returns the number of the part to go on with, or nil at the end.

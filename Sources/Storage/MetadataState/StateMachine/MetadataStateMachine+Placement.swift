@@ -27,12 +27,14 @@ extension MetadataStateMachine {
 
     /// - Returns: whether more pages follow.
     mutating func advanceJob(
-        of name: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+        of name: String, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> Bool {
         guard let bucket = try loadBucket(name, writer)?.record.id,
             var placement: BucketPlacement = try writer.record(KeySchema.placement(of: bucket)), var job = placement.job
         else { return false }
-        let (bodies, next, partNumber) = try page(of: job, in: bucket, writer)
+        let (bodies, next, partNumber, earlier) = try page(of: job, in: bucket, writer)
+        if bodies.isEmpty, let earlier { _ = try tidyParts(.run([earlier]), context, &writer, &effects) }
         for id in bodies {
             if let length = try enqueue(id, for: job, &writer, &effects) { job.queued.add(length) }
         }
@@ -69,9 +71,21 @@ extension MetadataStateMachine {
         return try enqueue(id, to: job.target, &writer, &effects)
     }
 
+    /// A task that would undo the job's work on a list if it ran afterwards.
+    private func rival(
+        of job: MoveJob, for list: UploadID, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> PartTask.ID? {
+        for kind in [PartTask.Kind.transition, .joinJob] {
+            guard let task: PartTask = try writer.record(KeySchema.partTask(PartTask.ID(kind, list))) else { continue }
+            if task.move?.target != job.target { return task.id }
+        }
+        return nil
+    }
+
+    /// - Returns: in `earlier`, a task that must end before the job goes on.
     private func page(
         of job: MoveJob, in bucket: BucketID, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> (bodies: [BodyID], next: [UInt8]?, partNumber: UInt16) {
+    ) throws(ApplyStop) -> (bodies: [BodyID], next: [UInt8]?, partNumber: UInt16, earlier: PartTask.ID?) {
         let start = job.cursor.isEmpty ? KeySchema.lowerBound(bucket, prefix: []) : job.cursor
         let end = KeySchema.upperBound(bucket, prefix: [])
         var bodies: [BodyID] = []
@@ -94,12 +108,20 @@ extension MetadataStateMachine {
             }
             return true
         }
+        var earlier: PartTask.ID?
         if job.hasPassedUploads {
             try writer.scan(KeySchema.objects, from: start, to: end, VersionRecord.decode) { (key, stored) throws(ApplyStop) in
                 guard hasRoom(for: key) else { return false }
                 if let id = stored.record.bodyID { bodies.append(id) }
                 guard stored.record.flags.hasStoredParts else { return true }
-                return add(try loadManifest(at: key, writer).parts, of: key)
+                switch try storedManifest(at: key, writer).record {
+                case .whole(let manifest): return add(manifest.parts, of: key)
+                case .link(let link):
+                    earlier = try rival(of: job, for: link.list, writer)
+                    if earlier == nil { return add(try loadList(link.list, writer).record.parts, of: key) }
+                    next = key
+                    return false
+                }
             }
         } else {
             try writer.scan(KeySchema.uploads, from: start, to: end, UploadRecord.decode) { (key, _) throws(ApplyStop) in
@@ -112,6 +134,6 @@ extension MetadataStateMachine {
                 return add(parts.map { ManifestRecord.Part(number: $0.number, record: $0.record) }, of: key)
             }
         }
-        return (bodies, next, partNumber)
+        return (bodies, next, partNumber, earlier)
     }
 }

@@ -67,7 +67,7 @@ extension StateChecker {
         if let store, outside?[store: store] == nil { report.add("system \(Self.hex(key)): its outside store is unknown") }
     }
 
-    private mutating func recount<Record: OutsideCounted>(_ key: [UInt8]) throws(MetadataStoreFailure) -> Record? {
+    mutating func recount<Record: OutsideCounted>(_ key: [UInt8]) throws(MetadataStoreFailure) -> Record? {
         let record = try read(key, in: KeySchema.system, Record.decode)
         if var state = outside.take() {
             record?.count(in: &state, times: 1)

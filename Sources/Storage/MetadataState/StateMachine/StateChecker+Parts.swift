@@ -8,7 +8,7 @@ extension StateChecker {
         if key.starts(with: KeySchema.partListPrefix) {
             if let list = try read(key, in: KeySchema.system, PartList.decode) { try checkList(key, list) }
         } else if key.starts(with: KeySchema.partTaskPrefix) {
-            guard let task = try read(key, in: KeySchema.system, PartTask.decode) else { return true }
+            guard let task: PartTask = try recount(key) else { return true }
             let isDue: Bool
             switch task.id.kind {
             case .clearUpload: isDue = try !contains(task.key, in: KeySchema.uploads)
