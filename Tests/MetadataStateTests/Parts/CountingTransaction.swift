@@ -7,6 +7,7 @@ final class CountingTransaction: KeyValueTransaction {
     private(set) var work = OperationCost()
     /// Of each cursor over versions.
     private(set) var versionRanges: [(start: [UInt8], end: [UInt8])] = []
+    private(set) var systemCursorCount = 0
 
     init(_ base: InMemoryTransaction) { self.base = base }
 
@@ -53,6 +54,7 @@ final class CountingTransaction: KeyValueTransaction {
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?, tier: ReadTier
     ) throws(KeyValueStoreError) -> Cursor {
         if family == KeySchema.objects { versionRanges.append((lowerBound ?? [], upperBound ?? [0xFF])) }
+        if family == KeySchema.system { systemCursorCount += 1 }
         return Cursor(base: try base.makeCursor(in: family, from: lowerBound, to: upperBound, tier: tier), owner: self)
     }
 

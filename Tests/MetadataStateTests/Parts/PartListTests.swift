@@ -177,6 +177,23 @@ import Testing
         #expect(harness.machine.outside?.neededStores == [])
     }
 
+    @Test("A part stays lost after a refused deletion, and once it is back no rename looks for marks")
+    func recovering() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned)
+        for key in ["k", "whole"] { try harness.putObject(key, parts: 17, external: false) }
+        let body = try harness.storedBodyIDs()[0]
+        try harness.promote(lacking: [body])
+        _ = try harness.transact([Sample.delete("b", "k"), Sample.rename("whole", to: "w"), Sample.refused])
+        #expect(try harness.error(Sample.rename("k", to: "l")) == .lostBody)
+        try harness.makeEach([.recoverBodies([body]), Sample.rename("k", to: "l")])
+
+        var (machine, effects) = (harness.machine, ApplyEffects())
+        let counting = CountingTransaction(harness.store.makeTransaction())
+        let rename = MetadataOperation(opID: 1, timestamp: 1000, payload: .change(Sample.rename("l", to: "k")))
+        _ = try machine.apply(rename, at: harness.index + 1, in: counting, effects: &effects)
+        #expect(counting.systemCursorCount == 0)
+    }
+
     @Test("The check notices a missing list or task", arguments: [false, true])
     func checking(isDeleted: Bool) throws {
         var harness = try ApplyHarness(coordinating: .unversioned)

@@ -40,6 +40,7 @@ extension MetadataStateMachine {
             feed.history = history
             transaction.put(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
         }
+        lostMarksStart = KeySchema.lostPrefix
         try leaveCluster(keepingChanges: true, in: transaction)
     }
 

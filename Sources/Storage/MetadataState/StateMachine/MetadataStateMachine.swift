@@ -48,6 +48,8 @@ package struct MetadataStateMachine {
     var partAllowance = 0
     /// During an operation of several changes: where the versions that earlier entries gave a key begin, by `KeySchema.allOf`.
     var versionStarts: [[UInt8]: [UInt8]]?
+    /// No body is marked as lost before this key, or at all if it is nil. No operation adds a mark, and no result depends on this.
+    var lostMarksStart: [UInt8]? = KeySchema.lostPrefix
     /// Lets a driver time each operation but a single put.
     package var stopwatch: Stopwatch?
     private var hasFormat: Bool
@@ -101,7 +103,11 @@ package struct MetadataStateMachine {
         precondition(!hasFailed, "a state machine that failed must be loaded anew")
         precondition(index > appliedIndex, "an operation is applied once, and in order")
         var stop: (() -> Void)?
-        if case .change(.putObject) = operation.payload {} else { stop = stopwatch?() }
+        if case .change(.putObject) = operation.payload {
+        } else {
+            stop = stopwatch?()
+            findLostMarks(for: operation.payload, in: transaction)
+        }
         defer { stop?() }
         var writer = DigestingTransaction(transaction, digest: digest)
         entry = (index, operation.timestamp)

@@ -28,8 +28,7 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> NewContent {
         if keepsLastGoodCopy || source == .upload {
             if try isLost(single, writer) { throw .refused(.lostBody) }
-            var parts = manifest?.parts ?? []
-            if !parts.isEmpty, try !hasLostBodies(writer) { parts = [] }
+            let parts: [ManifestRecord.Part] = lostMarksStart == nil ? [] : manifest?.parts ?? []
             for part in parts where try isLost(part.record.storedBodyID, writer) {
                 guard source == .upload else { throw .refused(.lostBody) }
                 throw .refused(.invalidPart, "part \(part.number) was lost in a promotion; upload it again")
@@ -90,22 +89,38 @@ extension MetadataStateMachine {
     private func manifestToCheck(
         of version: StoredVersion, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> ManifestRecord? {
-        guard version.head.flags.hasStoredParts, try hasLostBodies(writer) else { return nil }
+        guard version.head.flags.hasStoredParts, lostMarksStart != nil else { return nil }
         return try loadManifest(at: version.key, writer)
     }
 
-    private func hasLostBodies(_ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> Bool {
-        var isFound = false
-        try writer.scan(KeySchema.system, from: KeySchema.lostPrefix, to: KeySchema.past(KeySchema.lostPrefix), { _ in }) {
-            (_, _) throws(ApplyStop) in
-            isFound = true
-            return false
+    /// Moves `lostMarksStart` to the first mark, so that the tombstones of recovered bodies are passed only once. It runs before an
+    /// operation, where no rollback can bring a mark back.
+    @inline(never)
+    mutating func findLostMarks(for payload: MetadataOperation.Payload, in transaction: some KeyValueTransaction) {
+        guard let start = lostMarksStart else { return }
+        switch payload {
+        case .change(let change): guard change.checksForLostParts else { return }
+        case .batchOps(let changes), .transaction(let changes):
+            guard changes.contains(where: \.checksForLostParts) else { return }
         }
-        return isFound
+        let reader = MetadataReader(transaction, tier: .all)
+        // After an error the old position is still right.
+        guard let marks = try? reader.cursor(in: KeySchema.system, from: start, to: KeySchema.past(KeySchema.lostPrefix))
+        else { return }
+        lostMarksStart = marks.isValid ? marks.copiedKey : nil
     }
 
     private func isLost(_ id: BodyID?, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> Bool {
         guard let id else { return false }
         return try writer.contains(KeySchema.lost(id), in: KeySchema.system)
+    }
+}
+
+extension MetadataChange {
+    fileprivate var checksForLostParts: Bool {
+        switch self {
+        case .renameObject, .completeMultipartUpload, .expireObjects: true
+        default: false
+        }
     }
 }
