@@ -20,6 +20,10 @@ extension MetadataReader {
         return try record(KeySchema.descriptions(ofList: list), in: KeySchema.manifests) { $0.copy(0..<$0.byteCount) }
     }
 
+    func hasPartLists() throws(MetadataReadError) -> Bool {
+        try cursor(in: KeySchema.system, from: KeySchema.partListPrefix, to: KeySchema.past(KeySchema.partListPrefix)).isValid
+    }
+
     /// What needs each body now. The reference of a body in a list still names what needed it before. Reads each manifest once.
     /// - Returns: `.versions` where that cannot be told without a search.
     func owners(of ids: some Sequence<BodyID>) throws(MetadataReadError) -> [BodyID: BodyReference.Owner] {

@@ -106,7 +106,7 @@ package struct MetadataStateMachine {
         if case .change(.putObject) = operation.payload {
         } else {
             stop = stopwatch?()
-            findLostMarks(for: operation.payload, in: transaction)
+            try findLostMarks(for: operation.payload, in: transaction)
         }
         defer { stop?() }
         var writer = DigestingTransaction(transaction, digest: digest)

@@ -96,18 +96,21 @@ extension MetadataStateMachine {
     /// Moves `lostMarksStart` to the first mark, so that the tombstones of recovered bodies are passed only once. It runs before an
     /// operation, where no rollback can bring a mark back.
     @inline(never)
-    mutating func findLostMarks(for payload: MetadataOperation.Payload, in transaction: some KeyValueTransaction) {
+    mutating func findLostMarks(for payload: MetadataOperation.Payload, in transaction: some KeyValueTransaction)
+        throws(MetadataStoreFailure)
+    {
         guard let start = lostMarksStart else { return }
         switch payload {
         case .change(let change): guard change.checksForLostParts else { return }
         case .batchOps(let changes), .transaction(let changes):
             guard changes.contains(where: \.checksForLostParts) else { return }
         }
-        let reader = MetadataReader(transaction, tier: .all)
-        // After an error the old position is still right.
-        guard let marks = try? reader.cursor(in: KeySchema.system, from: start, to: KeySchema.past(KeySchema.lostPrefix))
-        else { return }
-        lostMarksStart = marks.isValid ? marks.copiedKey : nil
+        do throws(KeyValueStoreError) {
+            var marks = try transaction.makeCursor(
+                in: KeySchema.system, from: start, to: KeySchema.past(KeySchema.lostPrefix), tier: .all)
+            try marks.seekToFirst()
+            lostMarksStart = marks.isValid ? marks.copiedKey : nil
+        } catch { throw .store(error) }
     }
 
     private func isLost(_ id: BodyID?, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> Bool {
