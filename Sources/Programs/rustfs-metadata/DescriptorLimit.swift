@@ -38,6 +38,13 @@ struct ConnectionLimits {
     /// The console has as many, if it has an address of its own.
     let admin: Int
 
+    /// An address gets the same fraction of the connections as with S3, so one setting covers a proxy in front of both.
+    func adminPerAddress(_ configuration: ServerConfiguration, hasProbes: Bool) -> Int {
+        let limits = configuration.s3.limits
+        let count = admin * limits.connectionCountMaxPerAddress / limits.connectionCountMax
+        return max(Self.adminCountMax / 4, min(count, hasProbes ? admin - admin / 8 : admin))
+    }
+
     /// Also bounds the open bodies of the process.
     init(budgeting configuration: ServerConfiguration, _ logger: Logger) {
         let (limit, wanted) = (DescriptorLimit.soft, configuration.s3.limits.connectionCountMax)

@@ -366,7 +366,8 @@ extension Node {
     private func adminConfiguration(_ address: NetworkAddress) throws -> HTTPServerConfiguration {
         var http = HTTPServerConfiguration(host: address.host, port: address.port)
         http.limits.connectionCountMax = connections.admin
-        http.limits.connectionCountMaxPerAddress = 64
+        http.limits.connectionCountMaxPerAddress = connections.adminPerAddress(
+            configuration, hasProbes: address == configuration.admin.address)
         // A page is small.
         http.limits.heldByteCountMax = 32 << 20
         http.tls = try configuration.admin.tls?.load()
