@@ -167,6 +167,29 @@ import Testing
         }
     }
 
+    @Test("An idle upload ends only if memory is short", arguments: [false, true])
+    func idleUpload(isShort: Bool) async throws {
+        let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in
+            while try await requests.next() != nil {}
+            return Text()
+        }
+        let configure: (inout GRPCServerConfiguration) -> Void = {
+            $0.timeouts.message = .milliseconds(100)
+            if isShort { $0.limits.budget = HTTPBufferBudget(byteCountMax: 512 << 10) }
+        }
+        try await withServer(configure, ["Upload": method]) { _, port in
+            let client = try await TestClient(port: port)
+            let id = client.open("/test.Test/Upload")
+            try client.send(TestClient.framed("first"), on: id)
+            if !isShort {
+                try await Task.sleep(for: .milliseconds(300))
+                try client.send(TestClient.framed("last"), on: id, endStream: true)
+            }
+            #expect(await client.answer(to: id).status == (isShort ? 4 : 0))
+            try await client.close()
+        }
+    }
+
     @Test("A client that stops reading loses its call, and the handler its task")
     func stopsReading() async throws {
         let failed = Counter()

@@ -18,7 +18,7 @@ final class GRPCCall: @unchecked Sendable {
     let id: HTTP2StreamID
     let method: GRPCMethod?
     let context: GRPCContext
-    /// Since when the client could have sent its message; of the loop's clock.
+    /// Since when the client could have sent its message, or more of its upload; of the loop's clock.
     var start: NIODeadline
     var phase = Phase.receiving
     /// The client has not closed it, nor has the server.

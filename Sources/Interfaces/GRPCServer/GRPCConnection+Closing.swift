@@ -93,6 +93,8 @@ extension GRPCConnection {
                 } else if now - call.start >= TimeAmount(timeouts.message) {
                     end(call, GRPCStatus(.deadlineExceeded, "The message did not arrive in time."))
                 }
+            } else if call.phase == .running, call.method?.isUpload == true {
+                checkTimeout(ofUpload: call, now: now)
             }
             if call.unsentByteCount > 0, now - call.lastSent >= TimeAmount(timeouts.send) {
                 loop.counters.timeouts.increment()
@@ -100,6 +102,17 @@ extension GRPCConnection {
                 flushSoon()
             }
         }
+    }
+
+    /// An upload may pause for as long as the memory that it holds is not short.
+    private func checkTimeout(ofUpload call: GRPCCall, now: NIODeadline) {
+        if call.reader == nil || isAwaitingRoom(call) { call.start = now }
+        guard now - call.start >= TimeAmount(server.timeouts.message) else { return }
+        if call.share.transfers.hasRoom(for: .piece), call.reservedByteCount == 0 || call.share.messages.hasRoom(for: .piece) {
+            return
+        }
+        loop.counters.timeouts.increment()
+        end(call, GRPCStatus(.deadlineExceeded, "The upload sent nothing for too long, and its memory is needed."))
     }
 
     private func closeForTimeout() {

@@ -53,7 +53,10 @@ extension GRPCConnection {
             if bytes.readableBytes > 0 { call.input.feed(bytes) }
             receiveOnlyMessage(of: call)
         case .running:
-            if bytes.readableBytes > 0 { call.input.feed(bytes) }
+            if bytes.readableBytes > 0 {
+                call.input.feed(bytes)
+                call.start = loop.now
+            }
             guard let reader = call.reader, let result = nextMessage(of: call) else { return }
             call.reader = nil
             reader.resume(returning: result)

@@ -58,7 +58,8 @@ package struct GRPCServerTimeouts: Sendable {
     package var opening: Duration = .seconds(30)
     /// Without a call. The client is told to leave, and connects again when it has one.
     package var idle: Duration = .seconds(600)
-    /// From the headers of a call to the end of its only message, where a method takes one.
+    /// From the headers of a call to the end of its only message, where a method takes one. Also the longest pause of an
+    /// upload while memory is short.
     package var message: Duration = .seconds(60)
     /// Bytes that wait for a client: some must leave in this time.
     package var send: Duration = .seconds(60)
