@@ -46,6 +46,37 @@ struct CostlyOperationTests {
         }
     }
 
+    @Test("Writes wait by what they cost on the present state, and closing finishes those that wait")
+    func estimates() async throws {
+        let small = ReadObject(bucket: EngineBed.bucket, key: ObjectKey(validated: Array("small".utf8)), withBody: true).change
+        let upload = MultipartUploadReference(
+            bucket: EngineBed.bucket, key: Self.key, uploadID: UploadID(position: CommitPosition(index: 1, offset: 0)))
+        let records = (0..<8).map { AccessChange(key: "note/\($0)", value: [UInt8](repeating: 1, count: 60_000)) }
+        let cases: [(payload: MetadataOperation.Payload, waits: Bool)] = [
+            (.transaction([small, small, Self.removal]), false),
+            (.change(CompleteMultipartUpload(upload: upload, parts: []).change), false),
+            (.change(.abortMultipartUpload(upload)), false),
+            (.change(RevokeLease(lease: LeaseReference(1, account: "account", holder: "holder")).change), false),
+            (.transaction(Self.reads + [Self.removal]), true),
+            (.change(CreateBucket(name: "other", owner: EngineBed.owner, location: "").change), true),
+            (.change(ChangeAccess(expected: nil, changes: records).change), true),
+        ]
+        for (place, (payload, waits)) in cases.enumerated() {
+            let (bed, commits) = (try EngineBed(), CommitGate())
+            let engine = try bed.open(commits)
+            try await fill(engine)
+            try await engine.put("small", .inline(ByteBuffer(repeating: 7, count: 100)))
+            let (answers, answer) = AsyncStream<Result<MetadataOutcome?, EngineError>>.makeStream()
+            commits.hold()
+            for _ in 0..<80 { engine.write(payload, consistency: .strong) { answer.yield($0) } }
+            #expect((engine.gates.waitingCount > 0) == waits, "case \(place)")
+            commits.release()
+            await engine.close()
+            for await result in answers.prefix(80) { _ = try result.get() }
+            #expect(try bed.check().problems.isEmpty)
+        }
+    }
+
     @Test("A flood is committed in bounded groups, and a put overtakes what waits at the gate", arguments: [false, true])
     func flood(isGated: Bool) async throws {
         let (bed, commits) = (try EngineBed(), CommitGate())

@@ -21,6 +21,27 @@ struct WorkSharesTests {
         #expect(next == [[], [], [4], [], [5, 6, 7]])
     }
 
+    @Test("Waiters expire although nothing leaves")
+    func expiry() {
+        var shares = Shares(capacityMicroseconds: 10)
+        for number in 0..<4 { _ = shares.enter(number, claim("a", 10, by: "\(number % 2)"), deadline: UInt64(number)) }
+        let expired = shares.expire(at: 2)
+        let started = shares.leave(claim("a", 10), at: 2).started
+        #expect(expired == [1, 2] && started == [3] && shares.waitingCount == 0 && shares.refusedCount == 2)
+    }
+
+    @Test("Only a backlog beside neighbours rests, and not for as long as an election took")
+    func rests() {
+        var shares = Shares(capacityMicroseconds: 40_000)
+        let large = claim("a", 10_000).besideNeighbours
+        _ = shares.enter(0, large, deadline: .max)
+        #expect(shares.restMilliseconds(after: large, took: 20) == 0)
+        _ = shares.enter(1, large, deadline: .max)
+        #expect(shares.restMilliseconds(after: large, took: 20) == 60)
+        #expect(shares.restMilliseconds(after: large, took: 5000) == 160)
+        #expect(shares.restMilliseconds(after: claim("a", 10_000), took: 20) == 0)
+    }
+
     @Test("The callers of an account take turns")
     func callers() {
         var shares = Shares(capacityMicroseconds: 10)

@@ -56,8 +56,8 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
                 "AbortMultipartUpload": .unary(abortMultipartUpload),
                 "ListParts": GRPCMethod.unary(listParts).reserving(Self.pageByteCount),
                 "ListMultipartUploads": GRPCMethod.unary(listMultipartUploads).reserving(Self.pageByteCount),
-                // The field is `operations.get`.
-                "Commit": GRPCMethod.unary(commit).reserving(Self.pageByteCount, ifField: [1, 6]),
+                // The field is `operations.get`. Results are copied only while the response is made, so they count once.
+                "Commit": GRPCMethod.unary(commit).reserving(ReadResult.byteCountMax, ifField: [1, 6]),
                 "Watch": whileCallerIsValid(watch).endless,
                 "ListReleasedBodies": GRPCMethod.unary(listReleasedBodies).reserving(Self.pageByteCount),
                 "AcknowledgeReleasedBodies": .unary(acknowledgeReleasedBodies),

@@ -20,7 +20,7 @@ package final class LocalEngine: CoordinatedEngine {
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
-    package let gates = WorkGates(waitMilliseconds: nil)
+    package let gates = WorkGates(timeoutMilliseconds: nil)
     package let keyValuePath: String
     package let fileSystem: any FileSystem
     let writer: GroupWriter
@@ -105,7 +105,7 @@ package final class LocalEngine: CoordinatedEngine {
     /// An eventual write is as a strong one: nothing is gained by answering before the disk has it, which is when it is applied,
     /// too.
     package func submit(
-        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency, waitedMilliseconds: UInt64,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         writer.write(payload, completion: completion)
@@ -141,6 +141,7 @@ package final class LocalEngine: CoordinatedEngine {
 
     private func shutDown() async {
         await outside.close()
+        await gates.close()
         await writer.close()
         publication.close()
         await files.close()

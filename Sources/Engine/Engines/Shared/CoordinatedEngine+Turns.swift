@@ -12,28 +12,36 @@ extension CoordinatedEngine {
     ) {
         if payload.onlyReads, canStore(.coordination) { return evaluate(payload, completion: completion) }
         guard let claim = claim(for: payload) else { return submit(payload, consistency: consistency, completion: completion) }
-        gates.log.run(claim, completion: completion) { [self] in submit(payload, consistency: consistency, completion: $0) }
+        let arrival = WorkGate.now
+        gates.log.run(claim, since: arrival, completion: completion) { [self] in
+            submit(payload, consistency: consistency, waitedMilliseconds: WorkGate.now - arrival, completion: $0)
+        }
     }
 
-    /// Work counts for the bucket's owner. - Returns: nil if it is cheap, or the cluster's own.
+    /// - Returns: nil if the work is cheap, or the cluster's own.
     private func claim(for payload: MetadataOperation.Payload) -> WorkGate.Claim? {
-        let microseconds = payload.estimatedMicroseconds
-        guard microseconds > Self.freeMicrosecondsMax else { return nil }
-        let account: String?
-        if let bucket = payload.changes.lazy.compactMap({ $0.bucket }).first {
-            account = bucket.requiredOwner ?? bucketAtHand(bucket.name)?.owner.canonicalID
-        } else if case .change(.revokeLease(let request)) = payload {
-            account = request.lease.account
-        } else {
-            return nil
-        }
+        let microseconds = WorkEstimate(publication: publication).microseconds(of: payload)
+        guard microseconds > Self.freeMicrosecondsMax, let account = account(payingFor: payload) else { return nil }
         return WorkGate.Claim(
-            account: account ?? "", caller: payload.cause?.actor ?? "", microseconds: microseconds,
+            account: account, caller: payload.cause?.actor ?? "", microseconds: microseconds,
             byteCount: payload.approximateByteCount)
+    }
+
+    private func account(payingFor payload: MetadataOperation.Payload) -> String? {
+        switch payload {
+        case .change(.revokeLease(let request)): return request.lease.account
+        case .change(.createBucket(let request)): return request.owner.canonicalID
+        // A line of its own, so that disabling a user never waits behind that user's writes.
+        case .change(.changeAccess(let request)): return "iam/\((request.owner ?? .cluster).name)"
+        default:
+            guard let bucket = payload.changes.lazy.compactMap({ $0.bucket }).first else { return nil }
+            return bucket.requiredOwner ?? bucketAtHand(bucket.name)?.owner.canonicalID ?? ""
+        }
     }
 
     private func evaluate(_ payload: MetadataOperation.Payload, completion: @escaping WorkGate.Completion) {
         let claim = claim(for: payload)
+        let arrival = WorkGate.now
         let work: @Sendable (@escaping WorkGate.Completion) -> Void = { [self] finish in
             readThreads.submit { [self] pool in
                 guard pool == .active else { return finish(.failure(EngineError(.unavailable, "the engine is stopping"))) }
@@ -42,7 +50,8 @@ extension CoordinatedEngine {
         }
         awaitRead(.linearizable) { [self] confirmation in
             if case .failure(let error) = confirmation { return completion(.failure(error)) }
-            if let claim { gates.readThreads.run(claim, completion: completion, work) } else { work(completion) }
+            guard let claim else { return work(completion) }
+            gates.readThreads.run(claim, since: arrival, completion: completion, work)
         }
     }
 
@@ -72,18 +81,4 @@ extension MetadataOperation.Payload {
     }
 
     fileprivate var onlyReads: Bool { changes.allSatisfy { $0.opType == .readObject || $0.opType == .checkObject } }
-
-    /// The declared cost is that of the worst state, so it is discounted. What a request brings or can read counts in full.
-    fileprivate var estimatedMicroseconds: Int {
-        var (cost, readByteCount) = (OperationCost(), 0)
-        for change in changes {
-            cost = cost + change.cost
-            if case .readObject = change { readByteCount += change.cost.byteCount }
-        }
-        let declared: Int = (cost.readCount + cost.writeCount + cost.stepCount) / 2 + cost.byteCount / (16 << 10)
-        let carried: Int = (approximateByteCount + min(readByteCount, ReadResult.byteCountMax)) / 256
-        guard case .change = self else { return declared + carried }
-        // Few leases or uploads come near their limits, and the others must not take a round trip each.
-        return min(declared, WorkGates.logMicroseconds / 8) + carried
-    }
 }

@@ -23,8 +23,9 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
     /// Calls `completion` once, when the write is durable and in the published view, or has failed; on a thread that must not be
     /// kept. A write that was refused by the state has an outcome, too. An eventual write has none if it is only durable on the
     /// leader.
+    /// - Parameter waitedMilliseconds: how much of its timeout the write has already used.
     func submit(
-        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency, waitedMilliseconds: UInt64,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void)
 
     /// The newest view, if it is known without waiting that it is what the read asks for.
@@ -33,6 +34,12 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
 
 extension CoordinatedEngine {
     package var bodies: any BodyStore { outside }
+
+    @inline(__always)
+    package func submit(
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) { submit(payload, consistency: consistency, waitedMilliseconds: 0, completion: completion) }
 
     package func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
         try await outside.makeWriter(for: body)

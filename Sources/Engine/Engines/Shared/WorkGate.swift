@@ -10,14 +10,27 @@ package final class WorkGates: Sendable {
     let log: WorkGate
     let readThreads: WorkGate
 
-    /// - Parameter waitMilliseconds: nil: work waits for as long as it takes.
-    package init(waitMilliseconds: UInt64?) {
-        log = WorkGate(capacityMicroseconds: Self.logMicroseconds, waitMilliseconds: waitMilliseconds)
-        readThreads = WorkGate(capacityMicroseconds: Self.logMicroseconds / 2, waitMilliseconds: waitMilliseconds)
+    /// - Parameter timeoutMilliseconds: for the wait and the work together. Nil: work waits for as long as it takes.
+    package init(timeoutMilliseconds: UInt64?) {
+        // A write that started at the last moment would end with an unknown outcome, which is worse than a refusal.
+        let wait = timeoutMilliseconds.map { $0 - $0 / 4 }
+        log = WorkGate(capacityMicroseconds: Self.logMicroseconds, waitMilliseconds: wait)
+        readThreads = WorkGate(capacityMicroseconds: Self.logMicroseconds / 2, waitMilliseconds: timeoutMilliseconds)
     }
 
     package var waitingCount: Int { log.waitingCount + readThreads.waitingCount }
     package var refusedCount: UInt64 { log.refusedCount + readThreads.refusedCount }
+
+    /// Cheap requests never come here, so the server must say whether an account has neighbours that are using the node.
+    package func makeWay(when hasNeighbours: @escaping @Sendable (_ account: String) -> Bool) {
+        for gate in [log, readThreads] { gate.hasNeighbours.withLock { $0 = hasNeighbours } }
+    }
+
+    /// Refuses new work, and returns when all that was accepted has finished.
+    func close() async {
+        await log.close()
+        await readThreads.close()
+    }
 }
 
 /// Runs `WorkShares`. Any thread may call it.
@@ -30,8 +43,11 @@ final class WorkGate: Sendable {
         let completion: Completion
     }
 
+    fileprivate let hasNeighbours = Mutex<(@Sendable (String) -> Bool)?>(nil)
     private let shares: Mutex<WorkShares<Job>>
     private let waitMilliseconds: UInt64?
+    private let isClosed = Atomic(false)
+    private let hasTimer = Atomic(false)
 
     init(capacityMicroseconds: Int, waitMilliseconds: UInt64?) {
         shares = Mutex(WorkShares(capacityMicroseconds: capacityMicroseconds))
@@ -41,20 +57,44 @@ final class WorkGate: Sendable {
     var waitingCount: Int { shares.withLock { $0.waitingCount } }
     var refusedCount: UInt64 { shares.withLock { $0.refusedCount } }
 
-    private static var now: UInt64 { NIODeadline.now().uptimeNanoseconds / 1_000_000 }
+    /// In milliseconds.
+    static var now: UInt64 { NIODeadline.now().uptimeNanoseconds / 1_000_000 }
 
-    /// - Parameter work: must not block, and must call its argument once. If it never starts, `completion` gets `.overloaded`.
-    func run(_ claim: Claim, completion: @escaping Completion, _ work: @escaping @Sendable (@escaping Completion) -> Void) {
-        let finish: Completion = { [self] result in
-            leave(claim)
-            completion(result)
+    /// - Parameter work: must not block, and must call its argument once. If it never starts, `completion` gets an error.
+    func run(
+        _ claim: Claim, since arrival: UInt64, completion: @escaping Completion,
+        _ work: @escaping @Sendable (@escaping Completion) -> Void
+    ) {
+        if isClosed.load(ordering: .relaxed) {
+            return completion(.failure(EngineError(.unavailable, "the engine is stopping")))
         }
-        let job = Job(start: { work(finish) }, completion: completion)
-        let deadline = waitMilliseconds.map { Self.now + $0 } ?? UInt64.max
-        switch shares.withLock({ $0.enter(job, claim, deadline: deadline) }) {
-        case .started: job.start()
-        case .waiting: break
+        let claim = claim.isLarge && hasNeighbours.withLock({ $0 })?(claim.account) == true ? claim.besideNeighbours : claim
+        let start: @Sendable () -> Void = { [self] in
+            let begin = Self.now
+            work { [self] result in
+                finish(claim, after: Self.now - begin)
+                completion(result)
+            }
+        }
+        let deadline = waitMilliseconds.map { arrival + $0 } ?? UInt64.max
+        switch shares.withLock({ $0.enter(Job(start: start, completion: completion), claim, deadline: deadline) }) {
+        case .started: start()
+        case .waiting: if waitMilliseconds != nil { watchDeadlines() }
         case .refused: completion(.failure(.overloaded))
+        }
+    }
+
+    fileprivate func close() async {
+        isClosed.store(true, ordering: .relaxed)
+        while !shares.withLock({ $0.isIdle }) { try? await Task.sleep(for: .milliseconds(1)) }
+    }
+
+    private func finish(_ claim: Claim, after milliseconds: UInt64) {
+        let rest = shares.withLock { $0.restMilliseconds(after: claim, took: milliseconds) }
+        guard rest > 0, !isClosed.load(ordering: .relaxed) else { return leave(claim) }
+        Task.detached { [self] in
+            try? await Task.sleep(for: .milliseconds(rest))
+            leave(claim)
         }
     }
 
@@ -65,6 +105,17 @@ final class WorkGate: Sendable {
         Task {
             for job in started { job.start() }
             for job in expired { job.completion(.failure(.overloaded)) }
+        }
+    }
+
+    /// Without a quorum, nothing leaves for a whole timeout.
+    private func watchDeadlines() {
+        if hasTimer.exchange(true, ordering: .sequentiallyConsistent) { return }
+        Task.detached { [self] in
+            try? await Task.sleep(for: .milliseconds(100))
+            hasTimer.store(false, ordering: .sequentiallyConsistent)
+            for job in shares.withLock({ $0.expire(at: Self.now) }) { job.completion(.failure(.overloaded)) }
+            if waitingCount > 0 { watchDeadlines() }
         }
     }
 }

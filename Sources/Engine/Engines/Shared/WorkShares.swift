@@ -7,12 +7,23 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
     package struct Claim: Sendable {
         let account: String
         let caller: String
-        let microseconds: Int
+        private(set) var microseconds: Int
         /// What it holds while it waits.
         let byteCount: Int
+        private(set) var rests = false
 
         package init(account: String, caller: String, microseconds: Int, byteCount: Int) {
             (self.account, self.caller, self.microseconds, self.byteCount) = (account, caller, microseconds, byteCount)
+        }
+
+        /// About a megabyte, or fifty changes.
+        var isLarge: Bool { microseconds >= 3500 }
+
+        /// For large work while other accounts use the node: less of it is in flight, and a backlog leaves gaps.
+        package var besideNeighbours: Claim {
+            var claim = self
+            (claim.microseconds, claim.rests) = (4 * microseconds, true)
+            return claim
         }
     }
 
@@ -35,12 +46,14 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
     }
 
     private let capacity: Int
-    /// Those with work in flight. Nothing waits in any other, so no timer is needed.
+    /// Those with work in flight. Nothing waits in any other.
     private var accounts: [String: Account] = [:]
     package private(set) var waitingCount = 0
     package private(set) var refusedCount: UInt64 = 0
 
     package init(capacityMicroseconds: Int) { capacity = capacityMicroseconds }
+
+    var isIdle: Bool { accounts.isEmpty }
 
     /// A caller may have as much waiting as a single node's queue holds. Work that starts must `leave`.
     package mutating func enter(_ waiter: Waiter, _ claim: Claim, deadline: UInt64) -> Admission {
@@ -65,6 +78,35 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
         queue.byteCount += claim.byteCount
         waitingCount += 1
         return .waiting
+    }
+
+    /// How long finished work keeps its room before it must `leave`. Each node sends the log one piece at a time, however large,
+    /// so only a pause lets others find the log empty. It is bounded because the time may have been spent in an election.
+    package func restMilliseconds(after claim: Claim, took milliseconds: UInt64) -> UInt64 {
+        guard claim.rests, accounts[claim.account]?.turns.isEmpty == false else { return 0 }
+        return min(3 * milliseconds, UInt64(claim.microseconds / 250))
+    }
+
+    /// Removes and returns the waiters whose deadline has passed.
+    package mutating func expire(at now: UInt64) -> [Waiter] {
+        var expired: [Waiter] = []
+        for name in Array(accounts.keys) {
+            guard var account = accounts.removeValue(forKey: name) else { continue }
+            for caller in exchange(&account.turns, with: CircularBuffer()) {
+                guard var queue = account.queues.removeValue(forKey: caller) else { continue }
+                while let next = queue.items.first, next.deadline <= now {
+                    expired.append(queue.items.removeFirst().waiter)
+                    queue.byteCount -= next.claim.byteCount
+                }
+                if queue.items.isEmpty { continue }
+                account.queues[caller] = queue
+                account.turns.append(caller)
+            }
+            accounts[name] = account
+        }
+        waitingCount -= expired.count
+        refusedCount += UInt64(expired.count)
+        return expired
     }
 
     /// - Returns: the waiters that start now, and those whose turn has come too late.

@@ -112,7 +112,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         supportedVersion = configuration.node.replica.version
         writeLevel = configuration.writeLevel
         afterClosing = configuration.afterClosing
-        gates = WorkGates(waitMilliseconds: timeout)
+        gates = WorkGates(timeoutMilliseconds: timeout)
         space = SpaceWatch(reserve)
         let replacements = ReplacementFiles(source: backupSource, threads: readThreads, logger: logger)
         node.applier.takeFiles { await replacements.write($0, to: $1) }
@@ -171,7 +171,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     // MARK: Writes
 
     package func submit(
-        _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
+        _ payload: MetadataOperation.Payload, consistency: WriteConsistency, waitedMilliseconds: UInt64,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         do throws(EngineError) { try space.admit(payload) } catch { return completion(.failure(error)) }
@@ -180,6 +180,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
             return completion(.failure(.olderMembers))
         }
         let level = consistency == .eventual ? .eventual : writeLevel
+        let timeout = waitedMilliseconds < timeout ? timeout - waitedMilliseconds : 1
         guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
         proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
     }
