@@ -84,13 +84,24 @@ extension ContractCase {
         try expectEqual(transaction.get([1], in: first), nil, "after a deletion")
         for _ in 0..<1000 { transaction.put([9], for: [2], in: first) }
         try expectEqual(transaction.get([2], in: first), [9], "after sorting across the savepoint")
+        // Beyond the size of a batch, writes are kept in another way.
+        let filling = [UInt8](repeating: 0, count: TransactionWork.batchByteCountMax)
+        transaction.put(filling, for: [4], in: large)
+        transaction.put([8], for: [2], in: first)
+        try expectEqual(transaction.get([2], in: first), [8], "in an oversized transaction")
         transaction.rollBack(to: savepoint)
         try expectEqual(transaction.get([2], in: first), nil, "a later key after a rollback")
         try expectEqual(transaction.get([1], in: first), [2], "after a rollback")
         transaction.delete([1], in: first)
+        transaction.put(filling, for: [4], in: large)
+        transaction.delete([4], in: large)
         transaction.put([7], for: [1], in: first)
+        let oversized = transaction.savepoint
+        transaction.delete([1], in: first)
+        transaction.rollBack(to: oversized)
         try store.commit(transaction, durability: .buffered)
         try expectEqual(store.makeSnapshot().get([1], in: first), [7], "after the commit")
+        try expectEqual(store.makeSnapshot().get([4], in: large), nil, "a deleted key after the commit")
     }
 
     func copying(_ harness: some KeyValueStoreHarness) throws {

@@ -51,7 +51,7 @@ struct TransactionOverlay {
     var deletedRanges: [DeletedRange] = []
     var workByteCount = 0
     private var families: [Family]
-    /// Keys and values of all writes.
+    /// Keys and values of all writes, until they fill a batch.
     private var bytes: [UInt8] = []
 
     init(familyCount: Int) {
@@ -59,7 +59,14 @@ struct TransactionOverlay {
     }
 
     /// Enough for all writes in a RocksDB batch, which adds a type, a family and two lengths to each, and has a header.
-    var batchByteCount: Int { bytes.count + 12 * families.reduce(1) { $0 + $1.writes.count } }
+    var batchByteCount: Int {
+        guard isOversized else { return bytes.count + 12 * families.reduce(1) { $0 + $1.writes.count } }
+        var sum = 12
+        unsafe forEach { _, key, value in sum += unsafe 12 + key.count + (value?.count ?? 0) }
+        return sum
+    }
+
+    private var isOversized: Bool { bytes.count > TransactionWork.batchByteCountMax }
 
     /// - Parameter value: is copied; nil: a deletion.
     mutating func record(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
@@ -69,6 +76,7 @@ struct TransactionOverlay {
         let keyEnd = start + key.count
         let byteCount = unsafe key.count + (value?.count ?? 0)
         workByteCount &+= TransactionWork.accessByteCount &+ byteCount
+        if isOversized { return unsafe replace(value, for: key, in: family) }
         bytes.append(addingCapacity: byteCount) { room in
             unsafe room.withUnsafeMutableBufferPointer { buffer, initializedCount in
                 // `copyMemory` stays within the room, which was made for the two.
@@ -84,6 +92,14 @@ struct TransactionOverlay {
             fingerprint: Self.fingerprint(key), key: start..<keyEnd, value: unsafe value.map { _ in keyEnd..<bytes.count })
         if families[family.index].writes.isEmpty { families[family.index].writes.reserveCapacity(Self.initialWriteCount) }
         families[family.index].writes.append(pending)
+    }
+
+    /// Keeps only a key's last write. One entry of an earlier release can rewrite the same few records ten million times.
+    @inline(never)
+    private mutating func replace(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
+        let write: Write = unsafe value.map { unsafe [UInt8]($0) }
+        families[family.index].sort(bytes)
+        families[family.index].sorted.put(write, for: key)
     }
 
     /// Equal for equal keys, and seldom for others of 8 bytes or more. Shorter ones are few, and compared quickly.
