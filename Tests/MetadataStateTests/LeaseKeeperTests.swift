@@ -116,10 +116,23 @@ import Testing
         try leader.pass(500)
         #expect(try leader.ask(ids[700]).left == 1000)
         let written = try leader.pass(600)
-        #expect(written.count > 1 && written[1].expired.first == ids[10])
+        #expect(written.count > 1 && written[1].expired.first == ids[5])
         #expect(written.map(\.expired.count).max() == 250)
         #expect(try leader.leases == [ids[700]])
         #expect(leader.keeper.entryCount == 2)
+    }
+
+    @Test("Another account's lease does not wait for a mass expiry", arguments: [false, true])
+    func turns(changesLeader: Bool) throws {
+        _ = try leader.grant(2100)
+        let other = try leader.make([GrantLease(account: "z", holder: "h", ttlMilliseconds: 1000, user: "").change])[0]
+        try leader.pass(0)
+        if changesLeader { try leader.elect() }
+        leader.now += 1100
+        var written = try leader.pass(0)
+        written += try leader.pass(50)
+        #expect(written.filter { !$0.expired.isEmpty }.first?.expired.contains(other) == true)
+        #expect(try leader.leases.isEmpty)
     }
 
     @Test("Revoked leases do not take memory until their deadlines")

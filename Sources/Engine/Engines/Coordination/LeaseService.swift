@@ -35,12 +35,21 @@ package final class LeaseService: Sendable {
     package func keepAlive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
         try await check(leases)
         renewals.add(leases.count, ordering: .relaxed)
-        return try await keepAlives.times(of: leases) { await self.ask(LeaseQuestion(renews: true, leases: $0)) }.get()
+        return try await times(of: leases, renews: true)
     }
 
     package func timeToLive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
         try await check(leases)
-        return try await inquiries.times(of: leases) { await self.ask(LeaseQuestion(renews: false, leases: $0)) }.get()
+        return try await times(of: leases, renews: false)
+    }
+
+    /// Each round ends at least one overdue lease, and other callers get their turn between the rounds.
+    private func times(of leases: [LeaseReference], renews: Bool) async throws(EngineError) -> [LeaseTime] {
+        let queue = renews ? keepAlives : inquiries
+        while true {
+            let times = try await queue.times(of: leases) { await self.ask(LeaseQuestion(renews: renews, leases: $0)) }.get()
+            if !times.contains(.undecided) { return times }
+        }
     }
 
     private func check(_ leases: [LeaseReference]) async throws(EngineError) {
@@ -89,7 +98,13 @@ package final class LeaseService: Sendable {
             return nil
         }
         // One entry deletes a limited number of objects, so some of the overdue leases may be left.
-        return confirmation.expired.count > 1 ? await answer(question) : found?.answer
+        guard confirmation.expired.count > 1, var partial = found?.answer else { return found?.answer }
+        guard engine.canStore(.userLeases) else { return await answer(question) }
+        let doubtful = Set(confirmation.expired.dropFirst())
+        for (place, lease) in question.leases.enumerated() where doubtful.contains(lease.id) {
+            partial.times[place] = .undecided
+        }
+        return partial
     }
 
     /// Returns when cancelled.

@@ -23,6 +23,9 @@ package struct LeaseQuestion: FieldRecord {
 }
 
 package struct LeaseTime: FieldRecord {
+    /// The lease is overdue, but may not have ended yet, so the node must ask again. Needs `ClusterVersion.tenants`.
+    package static let undecided = LeaseTime(remainingMilliseconds: 1)
+
     /// 0: there is no such lease.
     package var ttlMilliseconds: UInt64
     package var remainingMilliseconds: UInt64

@@ -16,18 +16,19 @@ package struct LeaseKeeper: Sendable {
     /// Added to every deadline, for the time that a reply takes to its client.
     package static let marginMilliseconds: UInt64 = 50
     package static let slotMilliseconds: UInt64 = 50
-    /// Clients' writes wait while so many expirations are applied.
+    /// Keep-alives wait while a step reads a few times as many leases.
     private static let stepCount = 250
+    /// The leases of deleted users share one turn, because nobody expects them to end on time.
+    private static let orphans: ExpiredLeases.Account = 0
 
     private let epoch: UInt64
     private let began: UInt64
     /// Of the leases that can still be renewed.
     private var deadlines: [UInt64: UInt64] = [:]
     /// When to look at each lease. A renewal leaves it in its slot, from which it moves on when that comes up.
-    private var slots: [UInt64: [UInt64]] = [:]
+    private var slots: [UInt64: [(id: UInt64, account: ExpiredLeases.Account)]] = [:]
     private var nextSlot: UInt64
-    /// They stay here until the state no longer has them.
-    private var expired: ArraySlice<UInt64> = []
+    private var expired = ExpiredLeases()
     /// Leases of earlier epochs. While there are any, the time that passes is recorded for the next keeper.
     private var unconfirmed: Set<UInt64> = []
     private var recordedMilliseconds: UInt64 = 0
@@ -93,21 +94,21 @@ package struct LeaseKeeper: Sendable {
             let deadline = deadlines[id] ?? firstDeadline(lease, clock, now: now)
             if !clock.isConfirmed(lease), deadlines[id] == nil { unconfirmed.insert(id) }
             (deadlines[id], lastID) = (deadline, id)
-            schedule(id, at: deadline)
+            schedule(id, of: ExpiredLeases.account(of: lease), at: deadline)
             orphaned.add(lease)
         }
         let hasAll = new.count < 4 * Self.stepCount
         if hasAll { lastID = max(lastID, state.lastRevision) }
         try forgetRevoked(reader, leaseCount: state.leaseCount)
-        passSlots(until: now)
-        // They wait for the others, whose successors expect them to end on time.
-        if expired.count < Self.stepCount { expired.append(contentsOf: try orphaned.step(reader)) }
-
         var due: [UInt64] = []
-        for id in expired.prefix(Self.stepCount) where try reader.lease(id) != nil { due.append(id) }
-        expired = expired.dropFirst(min(expired.count, Self.stepCount) - due.count)
-        expired.replaceSubrange(expired.startIndex..<expired.startIndex + due.count, with: due)
-        if expired.isEmpty { expired = [] }
+        // Reading comes first, because an account gets no turn until its leases are known.
+        if hasAll {
+            passSlots(until: now)
+            if !expired.hasWaiting(of: Self.orphans) {
+                for id in try orphaned.step(reader) { expired.add(id, of: Self.orphans) }
+            }
+            due = try expired.next(reader)
+        }
         // Ever less often, so that four fifths of an epoch are recorded with few entries.
         let isRecordDue = !unconfirmed.isEmpty && now >= began + recordedMilliseconds + max(100, recordedMilliseconds / 4)
         if isRecordDue || !due.isEmpty { return .write(request(confirmed: [], expired: due, now: now)) }
@@ -119,21 +120,21 @@ package struct LeaseKeeper: Sendable {
         return (clock.isConfirmed(lease) ? now : began) + left + Self.marginMilliseconds
     }
 
-    private mutating func schedule(_ id: UInt64, at deadline: UInt64) {
-        slots[max(deadline / Self.slotMilliseconds + 1, nextSlot), default: []].append(id)
+    private mutating func schedule(_ id: UInt64, of account: ExpiredLeases.Account, at deadline: UInt64) {
+        slots[max(deadline / Self.slotMilliseconds + 1, nextSlot), default: []].append((id, account))
     }
 
     private mutating func passSlots(until now: UInt64) {
         while nextSlot <= now / Self.slotMilliseconds {
             let ids = slots.removeValue(forKey: nextSlot) ?? []
             nextSlot += 1
-            for id in ids {
+            for (id, account) in ids {
                 guard let deadline = deadlines[id] else { continue }
                 if deadline > now {
-                    schedule(id, at: deadline)
+                    schedule(id, of: account, at: deadline)
                 } else {
                     forget(id)
-                    expired.append(id)
+                    expired.add(id, of: account)
                 }
             }
         }
@@ -151,7 +152,7 @@ package struct LeaseKeeper: Sendable {
             if let id = unchecked.popLast(), try reader.lease(id) == nil { forget(id) }
         }
         guard unchecked.isEmpty else { return }
-        slots = slots.mapValues { $0.filter { deadlines[$0] != nil } }.filter { !$0.value.isEmpty }
+        slots = slots.mapValues { $0.filter { deadlines[$0.id] != nil } }.filter { !$0.value.isEmpty }
     }
 
     private mutating func forget(_ id: UInt64) {
