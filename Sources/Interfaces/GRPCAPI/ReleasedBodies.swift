@@ -35,9 +35,11 @@ extension MetadataService {
                     throw .invalid("a call can acknowledge at most \(MetadataOperation.batchCountMax) bodies")
                 }
                 let bucket = try request.bucketReference()
-                try await request.answering { () async throws(EngineError) in try await coordinator.engine.requireCoordination()
+                return try await request.answering { () async throws(EngineError) in
+                    try await coordinator.engine.requireCoordination()
+                    return acknowledged(
+                        try await coordinator.engine.acknowledge(AcknowledgeReleased(bucket: bucket, ids: message.ids)))
                 }
-                return acknowledged(try await engine.write(AcknowledgeReleased(bucket: bucket, ids: message.ids), for: request))
             })
     }
 

@@ -88,6 +88,44 @@ import Testing
         try harness.expectConsistent()
     }
 
+    @Test("Work on long descriptions that need not be atomic is divided")
+    mutating func longDescriptions() throws {
+        let (keys, pieceCount) = ((100..<140).map { "\($0)" }, OperationCost.pieceByteCount / VersionBody.externalByteCountMax)
+        var leases: [UInt64] = []
+        for key in keys {
+            let lease = try harness.grant()
+            let body = Sample.external(key + String(repeating: "e", count: VersionBody.externalByteCountMax - 3))
+            try harness.make(Sample.put("b", key, body, conditions: WriteConditions(lease: lease)))
+            leases.append(lease.id)
+        }
+        let deletes: [MetadataChange] = keys.map { Sample.delete("b", $0) }
+        try measure(.transaction(deletes))
+        for isUpgraded in [false, true] {
+            var (machine, effects) = (try MetadataStateMachine(loading: harness.store.makeSnapshot()), ApplyEffects())
+            machine.keepsLastGoodCopy = isUpgraded
+            let operation = MetadataOperation(opID: 1, timestamp: 1, payload: .batchOps(deletes))
+            // What one entry has spent must not count for the next.
+            for index in [harness.index + 1, harness.index + 2] {
+                let outcome = try machine.apply(operation, at: index, in: harness.store.makeTransaction(), effects: &effects)
+                let made = outcome.results.prefix { $0.code == nil }
+                #expect(made.count == (isUpgraded ? pieceCount : keys.count))
+            }
+        }
+
+        try harness.make(Sample.rules(LifecycleRule(id: "r", expirationDays: 1, abortUploadDays: 1)))
+        let due = try harness.scan(at: 1 << 40)
+        var scan = try #require(due)
+        let found = try scan.step(harness.reader, passed: 1 << 40, recordCountMax: 1000, costMax: 500)
+        #expect((1...pieceCount).contains(found.count))
+
+        let epoch = try harness.write(ClaimLeases())
+        for count in [pieceCount, keys.count] {
+            try harness.make(KeepLeases(epoch: epoch, elapsedMilliseconds: 1, confirmed: [], expired: leases).change)
+            #expect(try harness.reader.releaseQueues().first?.count == UInt64(count))
+        }
+        try harness.expectConsistent()
+    }
+
     @Test("A bucket with the most uploads, and a prefix with the most delete markers")
     mutating func searches() throws {
         for number in 0..<1000 { _ = try harness.upload("\(number)", parts: 20, external: false) }

@@ -14,7 +14,7 @@ final class Meter {
     /// The change's bucket has no quota, but it can take a description out of the queue of one that has.
     var weighsOnlyQueues = false
     private var touched: [(kind: RecordKind, key: [UInt8], family: ColumnFamily)] = []
-    private var seen: [RecordKind: Set<[UInt8]>] = [:]
+    private var seen: [RecordKind: Set<HashedKey>] = [:]
     private var growth: [Holder: Int] = [:]
     /// Writes do not throw, so it waits for `finish`.
     private var failure: MetadataStoreFailure?
@@ -22,7 +22,7 @@ final class Meter {
     @inline(never)
     func willWrite(_ key: [UInt8], in family: ColumnFamily, _ reader: some KeyValueReader) {
         guard !weighsOnlyQueues || key.starts(with: KeySchema.releasedPrefix), let kind = RecordKind(key, in: family),
-            case .allowance = kind.bound, kind != .part, seen[kind, default: []].insert(key).inserted
+            case .allowance = kind.bound, kind != .part, seen[kind, default: []].insert(HashedKey(key)).inserted
         else { return }
         touched.append((kind, key, family))
         do throws(MetadataStoreFailure) { try add(-1, kind, key, family, reader) } catch { failure = failure ?? error }

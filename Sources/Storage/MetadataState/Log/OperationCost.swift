@@ -1,5 +1,8 @@
 /// Work in the apply loop. It is counted instead of timed, so it is the same on every machine.
 package struct OperationCost: Hashable, Sendable {
+    /// Work that can be divided continues in another entry once it has gone through so many bytes of stored records.
+    package static let pieceByteCount = 2 << 20
+
     /// Point reads and seeks.
     package var readCount: Int
     /// Steps of a cursor, which take less than half as long.

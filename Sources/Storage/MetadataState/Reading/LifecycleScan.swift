@@ -31,6 +31,9 @@ package struct LifecycleScan: Sendable {
         var marker: Finding?
     }
 
+    /// Going through so many bytes of records and descriptions costs as much as a plain deletion.
+    private static let costByteCount = 4096
+
     /// Names the documents whose rules these are.
     package let bucket: BucketReference
     package private(set) var place: LifecyclePlace
@@ -121,7 +124,7 @@ package struct LifecycleScan: Sendable {
                     guard recordCount < recordCountMax, cost + found.count < costMax else { return found }
                     cost +=
                         stretch.phase == .versions
-                        ? try visitVersion(cursor, stretch.configuration, passed, &found)
+                        ? try visitVersion(cursor, reader, stretch.configuration, passed, &found)
                         : try visitUpload(cursor, reader, stretch.configuration, passed, &found)
                     recordCount += 1
                     scannedCount += 1
@@ -142,7 +145,8 @@ package struct LifecycleScan: Sendable {
 
     /// - Returns: what its deletion costs beyond a plain one.
     private mutating func visitVersion(
-        _ cursor: some KeyValueCursor, _ rules: LifecycleConfiguration, _ passed: UInt64, _ found: inout [Finding]
+        _ cursor: some KeyValueCursor, _ reader: MetadataReader<some KeyValueReader>, _ rules: LifecycleConfiguration,
+        _ passed: UInt64, _ found: inout [Finding]
     ) throws(MetadataReadError) -> Int {
         guard let position = unsafe KeySchema.versionPosition(in: next.span.bytes) else {
             throw .failed(.corruption, "a version's key is malformed")
@@ -156,6 +160,14 @@ package struct LifecycleScan: Sendable {
                 item: ExpireObjects.Item(kind: kind, key: ObjectKey(validated: key), position: position, record: hash),
                 ruleID: deadline.rule.id, versionID: record.flags.versionID(at: position), size: record.size)
         }
+        func ownCost() throws(MetadataReadError) -> Int {
+            var byteCount: Int = cursor.withValue { $0.byteCount }
+            if record.flags.contains(.isExternal) {
+                let size: Int? = try reader.record(storeKey, in: KeySchema.inline) { $0.byteCount }
+                byteCount += size ?? 0
+            }
+            return Int(record.etag.partCount) + byteCount / Self.costByteCount
+        }
 
         let foundCount = found.count
         if let successor = survivors.oldest {
@@ -168,7 +180,7 @@ package struct LifecycleScan: Sendable {
                     finding.item.successor = successor.position
                     finding.item.newerCount = UInt8(clamping: deadline?.rule.newerNoncurrentVersions ?? 0)
                     found.append(finding)
-                    return Int(record.etag.partCount) + Int(finding.item.newerCount) / 8 + successor.cost
+                    return try ownCost() + Int(finding.item.newerCount) / 8 + successor.cost
                 }
                 lockedCount += 1
             }
@@ -197,7 +209,7 @@ package struct LifecycleScan: Sendable {
         survivors.count += 1
         let segmentCount = record.flags.contains(.isExternal) ? 0 : Int(record.size / OutsideSegments.contentByteCount)
         survivors.oldest = (position, record.writtenMilliseconds, max(Int(record.etag.partCount), segmentCount))
-        return found.count == foundCount ? 0 : Int(record.etag.partCount)
+        return found.count == foundCount ? 0 : try ownCost()
     }
 
     private func visitUpload(

@@ -1,4 +1,5 @@
 package import BodyIdentity
+import Glibc
 package import KeyValueStore
 
 /// A bucket's number: what its objects' keys begin with, so that a bucket made anew under an old name shares nothing with the old one.
@@ -274,7 +275,16 @@ package enum KeySchema {
         }
     }
 
-    private static func escapedByteCount(_ objectKey: [UInt8]) -> Int { objectKey.count + objectKey.count { $0 == escapeByte } }
+    private static func escapedByteCount(_ objectKey: [UInt8]) -> Int {
+        needsEscaping(objectKey) ? objectKey.count + objectKey.count { $0 == escapeByte } : objectKey.count
+    }
+
+    private static func needsEscaping(_ objectKey: [UInt8]) -> Bool {
+        unsafe objectKey.withUnsafeBytes { bytes in
+            guard let start = bytes.baseAddress else { return false }
+            return unsafe memchr(start, Int32(escapeByte), bytes.count) != nil
+        }
+    }
 
     private static func append(_ position: CommitPosition, to key: inout OutputSpan<UInt8>) {
         key.appendBigEndian(position.index)
@@ -288,7 +298,7 @@ package enum KeySchema {
 
     /// Keys without a zero byte (nearly all) are appended as they are.
     private static func appendEscaped(_ objectKey: [UInt8], to key: inout OutputSpan<UInt8>) {
-        guard objectKey.contains(escapeByte) else { return key.append(copying: objectKey.span) }
+        guard needsEscaping(objectKey) else { return key.append(copying: objectKey.span) }
         for byte in objectKey {
             key.append(byte)
             if byte == escapeByte { key.append(escapedZero) }

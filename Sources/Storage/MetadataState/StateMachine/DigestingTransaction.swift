@@ -8,6 +8,11 @@ struct Stored<Record> {
 
 extension Stored: Sendable where Record: Sendable {}
 
+enum SurveyStep {
+    case next, stop
+    case seek([UInt8])
+}
+
 /// The only way in which `apply` writes: no write passes that the state digest does not count.
 struct DigestingTransaction<Transaction: KeyValueTransaction> {
     private let transaction: Transaction
@@ -156,6 +161,35 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
                 guard try visit(key, stored) else { return }
             }
             do { try cursor.next() } catch { throw .failed(.store(error)) }
+        }
+    }
+
+    /// As `scan`, for records that will not be changed and so need no hash. `visit` says how to go on.
+    func survey<Record>(
+        _ family: ColumnFamily, from lowerBound: [UInt8], to upperBound: [UInt8],
+        _ decode: (RawSpan) throws(RecordDamage) -> Record,
+        visit: (_ key: [UInt8], Record) throws(ApplyStop) -> SurveyStep
+    ) throws(ApplyStop) {
+        var cursor: Transaction.Cursor
+        do {
+            cursor = try transaction.makeCursor(in: family, from: lowerBound, to: upperBound, tier: .all)
+            try cursor.seekToFirst()
+        } catch { throw .failed(.store(error)) }
+        while cursor.isValid {
+            transaction.workByteCount += TransactionWork.accessByteCount
+            let decoded: Result<Record, RecordDamage> = cursor.withValue { value in
+                do throws(RecordDamage) { return .success(try decode(value)) } catch { return .failure(error) }
+            }
+            let record: Record
+            do throws(RecordDamage) { record = try decoded.get() } catch { throw .failed(.damaged(error)) }
+            let step = try visit(cursor.copiedKey, record)
+            do throws(KeyValueStoreError) {
+                switch step {
+                case .next: try cursor.next()
+                case .seek(let key): try cursor.seek(to: key)
+                case .stop: return
+                }
+            } catch { throw .failed(.store(error)) }
         }
     }
 

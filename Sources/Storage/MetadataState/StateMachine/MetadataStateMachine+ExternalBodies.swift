@@ -6,6 +6,9 @@ extension MetadataStateMachine {
     /// One step of the census takes a few milliseconds.
     private static let censusStep = (versionCount: 1000, byteCount: 1 << 20)
 
+    /// Whether the remaining deletions of a batch, or the remaining expired leases, are left for another entry.
+    var hasReleasedEnough: Bool { defersParts && releasedByteCount >= OperationCost.pieceByteCount }
+
     /// The descriptions of an external version, with the sizes of the bodies. None if a list has the references instead.
     private func bodies(
         of key: [UInt8], _ flags: VersionFlags, size: UInt64, _ writer: DigestingTransaction<some KeyValueTransaction>
@@ -58,7 +61,9 @@ extension MetadataStateMachine {
         _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         let referenceKey = KeySchema.external(body.description, of: bucket.owner)
-        var reference: ExternalReference = try writer.record(referenceKey) ?? ExternalReference()
+        let stored = try writer.read(referenceKey, in: KeySchema.system, ExternalReference.decode)
+        var reference = stored?.record ?? ExternalReference()
+        releasedByteCount &+= body.description.count
         if isCounted {
             guard reference.count > 0 else { throw .damaged("ExternalReference", "an external body has none") }
             reference.count -= 1
@@ -74,7 +79,7 @@ extension MetadataStateMachine {
                     account: bucket.owner, bucket: bucket.name, count: (queue?.count ?? 0) + 1, firstID: queue?.firstID ?? id)
             }
         }
-        try writer.update(referenceKey) { $0 = reference }
+        writer.put(reference.encode(), for: referenceKey, in: KeySchema.system, replacing: stored?.contribution)
     }
 
     mutating func acknowledgeReleased(

@@ -67,8 +67,10 @@ extension MetadataStateMachine {
         }
         var context = context
         var objectCount: UInt64 = 0
+        releasedByteCount = 0
         for id in request.expired where objectCount < LeaseLimits.objectCountMax {
             guard let lease: LeaseRecord = try writer.record(KeySchema.lease(id)) else { continue }
+            if hasReleasedEnough || defersParts && objectCount + lease.objectCount > LeaseLimits.objectCountMax { break }
             try end(lease, id: id, actor: lease.holder, &context, &writer, &effects)
             objectCount += lease.objectCount
             coordination?.expiredLeaseCount += 1

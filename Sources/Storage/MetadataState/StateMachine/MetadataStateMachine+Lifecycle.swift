@@ -135,10 +135,10 @@ extension MetadataStateMachine {
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> Bool {
         var missing = count
-        try writer.scan(KeySchema.objects, from: KeySchema.allOf(bucket.id, key.bytes), to: end, { _ in }) {
+        try writer.survey(KeySchema.objects, from: KeySchema.allOf(bucket.id, key.bytes), to: end, { _ in }) {
             (_, _) throws(ApplyStop) in
             missing -= 1
-            return missing > 0
+            return missing > 0 ? .next : .stop
         }
         return missing == 0
     }

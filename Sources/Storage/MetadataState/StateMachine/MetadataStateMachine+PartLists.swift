@@ -70,6 +70,7 @@ extension MetadataStateMachine {
                 guard descriptions != nil else { throw .damaged("VersionRecord", "its bytes are missing") }
                 writer.deleteInline(version.key)
             }
+            releasedByteCount &+= 64 * manifest.parts.count + (descriptions?.count ?? 0)
             let link = makeList(manifest, descriptions: descriptions, in: bucket, &writer)
             writer.put(link.encode(), for: version.key, in: KeySchema.manifests, replacing: stored.contribution)
             return link

@@ -50,21 +50,25 @@ extension MetadataStateMachine {
             guard let entry = bucketCache[bucket.name] else { preconditionFailure("a bucket in use is in the cache") }
             usage.byteCount &+= entry.counters.bytes
             usage.objectCount &+= entry.counters.objects
-            try writer.scan(
+            try writer.survey(
                 KeySchema.uploads, from: KeySchema.lowerBound(bucket.id, prefix: []),
                 to: KeySchema.upperBound(bucket.id, prefix: []), { _ in }
             ) { (key, _) throws(ApplyStop) in
                 guard let id = unsafe KeySchema.uploadID(in: key.span.bytes) else {
                     throw .damaged("UploadRecord", "its key is malformed")
                 }
-                let parts = try loadParts(of: id, writer)
                 usage.objectCount &+= 1
-                usage.byteCount &+= parts.byteCount
-                readCount += 1 + parts.count
+                readCount += 1
+                let (first, end) = (KeySchema.part(id, 0), KeySchema.part(id, .max))
+                try writer.survey(KeySchema.parts, from: first, to: end, PartRecord.decode) { (_, part) throws(ApplyStop) in
+                    usage.byteCount &+= part.size
+                    readCount += 1
+                    return .next
+                }
                 guard readCount <= Self.quotaRecordCountMax else {
                     throw .refused(.limitExceeded, "there are too many unfinished uploads to count; abort some first")
                 }
-                return true
+                return .next
             }
         }
         return usage

@@ -64,24 +64,18 @@ extension MetadataStateMachine {
     private func requireLast(
         _ key: ObjectKey, of prefix: [UInt8], _ bucket: BucketView, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        var start = KeySchema.lowerBound(bucket.id, prefix: prefix)
-        let end = KeySchema.upperBound(bucket.id, prefix: prefix)
-        for _ in 0..<Self.emptiedKeyCountMax {
-            var found: (key: [UInt8], isObject: Bool)?
-            try writer.scan(KeySchema.objects, from: start, to: end, VersionRecordHead.decode) {
-                (key, stored) throws(ApplyStop) in
-                guard let objectKey = unsafe KeySchema.objectKey(in: key.span.bytes) else {
-                    throw .damaged("VersionRecord", "its key is malformed")
-                }
-                found = (objectKey, !stored.record.isDeleteMarker)
-                return false
-            }
-            guard let found else { return }
-            guard !found.isObject || found.key == key.bytes else {
-                throw .refused(.prefixHasOthers)
-            }
-            start = KeySchema.past(bucket.id, found.key)
+        let (start, end) = (KeySchema.lowerBound(bucket.id, prefix: prefix), KeySchema.upperBound(bucket.id, prefix: prefix))
+        let pastOwn = KeySchema.past(bucket.id, key.bytes)
+        var count = 0
+        try writer.survey(KeySchema.objects, from: start, to: end, VersionRecordHead.decode) {
+            (found, head) throws(ApplyStop) in
+            var past = Array(found.dropLast(KeySchema.positionByteCount))
+            guard past.popLast() == KeySchema.terminator else { throw .damaged("VersionRecord", "its key is malformed") }
+            past.append(KeySchema.pastTerminator)
+            guard head.isDeleteMarker || past == pastOwn else { throw .refused(.prefixHasOthers) }
+            count += 1
+            if count == Self.emptiedKeyCountMax { throw .refused(.limitExceeded, "Too many deleted keys have the prefix.") }
+            return .seek(past)
         }
-        throw .refused(.limitExceeded, "Too many deleted keys have the prefix.")
     }
 }

@@ -55,14 +55,14 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> StoredVersion? {
         let (all, end) = (KeySchema.allOf(bucket.id, objectKey), KeySchema.past(bucket.id, objectKey))
         var start = all
-        if let known = versionStarts?[all] {
+        if let known = versionStarts?[HashedKey(all)] {
             let earlier = KeySchema.version(bucket.id, objectKey, CommitPosition(index: entry.index - 1, offset: .max))
             if let added = try firstVersion(from: all, to: earlier, writer) { return added }
             if known == end { return nil }
             start = known
         }
         let found = try firstVersion(from: start, to: end, writer)
-        versionStarts?[all] = found?.key ?? end
+        versionStarts?[HashedKey(all)] = found?.key ?? end
         return found
     }
 

@@ -46,8 +46,10 @@ package struct MetadataStateMachine {
     var readByteCount = 0
     /// How many more parts the operation in progress may handle (`PartLimits`).
     var partAllowance = 0
+    /// Of the descriptions and manifests that deletions have gone through. An operation that can end early sets it to 0 first.
+    var releasedByteCount = 0
     /// During an operation of several changes: where the versions that earlier entries gave a key begin, by `KeySchema.allOf`.
-    var versionStarts: [[UInt8]: [UInt8]]?
+    var versionStarts: [HashedKey: [UInt8]]?
     /// No body is marked as lost before this key, or at all if it is nil. No operation adds a mark, and no result depends on this.
     var lostMarksStart: [UInt8]? = KeySchema.lostPrefix
     /// Lets a driver time each operation but a single put.
@@ -242,7 +244,12 @@ package struct MetadataStateMachine {
         var results: [Result<MetadataReply, EngineError>] = []
         results.reserveCapacity(changes.count)
         var place: UInt32 = 0
+        releasedByteCount = 0
         for change in changes {
+            if hasReleasedEnough, case .deleteObject = change {
+                results.append(.failure(.postponed))
+                continue
+            }
             results.append(try make(change, ChangeContext(operation, index, place), &writer, &effects))
             place += change.positionCount
         }
