@@ -124,7 +124,7 @@ private struct RequestID {
         let parameters = Self.hash(Array(type(of: message).protoMessageName.utf8) + [0] + bytes)
         return RequestAttempt(
             IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number,
-            account: isCharged ? caller.identity.owner.canonicalID : nil)
+            account: isCharged ? caller.identity.owner.canonicalID : nil, user: isCharged ? caller.identity.leaseUser : "")
     }
 
     private static func hash(_ bytes: [UInt8]) -> (high: UInt64, low: UInt64) {

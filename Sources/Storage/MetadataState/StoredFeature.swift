@@ -14,7 +14,7 @@ package enum StoredFeature: Sendable {
     case outsideStores
     /// The stamps of outside stores, notes of their claims, and confirmations of large deletions.
     case storeEvidence
-    /// Allowances for metadata, and the accounts of request records.
+    /// Allowances for metadata, the limit on buckets, and the accounts of request records.
     case allowances
     /// Part lists, and work on parts that is left for later entries.
     case partLists

@@ -71,15 +71,26 @@ import Testing
         #expect(try harness.reader.quota(of: harness.bucket())?.metadata.growth == 0)
     }
 
-    @Test("The queue of a bucket of notes is not charged, whether or not the bucket is cached", arguments: [false, true])
+    @Test("A bucket of notes takes nothing else and is not charged, whether or not it is cached", arguments: [false, true])
     func notes(isCached: Bool) throws {
         let name = BucketControls.notesPrefix + "b"
         var harness = try ApplyHarness(
-            coordinating: .unversioned, then: Self.allow(1 << 20), Sample.createBucket(name),
-            Sample.put(name, "k", Sample.external("1")))
+            coordinating: .unversioned, then: Sample.createBucket(name), Sample.put(name, "k", Sample.external("1")),
+            Self.allow(1 << 20))
         try harness.count()
         if !isCached { try harness.reload() }
-        try harness.make(Sample.put(name, "k"))
+        func put(_ body: VersionBody, high: UInt64) -> MetadataChange {
+            PutObject(
+                bucket: Sample.reference(name), key: Sample.key("k"), body: body, etag: EntityTag(high: high, low: 0),
+                owner: Sample.owner
+            ).change
+        }
+        for change in [
+            put(Sample.inline(""), high: 1), put(Sample.external("2"), high: 0), Sample.createUpload(name, "k"),
+            Sample.versioning(name, .enabled),
+        ] { #expect(try harness.refusal(change) == .quotaExceeded, "\(change)") }
+        try harness.make(put(Sample.inline(""), high: 0))
+        try harness.make(Sample.delete(name, "k"))
         #expect(try harness.released(from: name) == ["1"])
         #expect(try harness.quota().metadata.growth == 0)
         try harness.expectConsistent()
@@ -111,35 +122,82 @@ import Testing
         #expect(try StateChecker.check(harness.store.makeSnapshot()).problems.contains { $0.contains("metadata") })
     }
 
-    @Test("Request records count against their caller's account until they expire, with a reserve for deletions")
+    @Test("A user who fills its share of request records blocks no other user, no deletion and no ordinary write")
     func requests() throws {
-        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.put("b", "k"), Self.allow(64))
-        func attempt(_ id: UInt64, _ owner: Owner = Sample.owner) -> RequestAttempt {
-            RequestAttempt(IdempotencyToken(high: 1, low: id, parameters: 0), number: 0, account: owner.canonicalID)
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.put("b", "k"), Self.allow(0))
+        func attempt(_ id: UInt64, _ number: UInt64, by user: String) -> RequestAttempt {
+            RequestAttempt(
+                IdempotencyToken(high: 1, low: id, parameters: 0), number: number, account: Sample.owner.canonicalID, user: user
+            )
         }
+        let reader = String(repeating: "r", count: 500)
+        let flood: [RequestAttempt] = (10..<4010).map { attempt($0, 1, by: reader) }
+        _ = try harness.commit(flood.map { .change(FenceRequest(attempt: $0).change) })
+        #expect(try harness.reader.requestUse(of: Sample.owner.canonicalID).lasting / 1024 == 2048)
         let (put, delete) = (Sample.put("b", "k"), Sample.delete("b", "absent"))
         let steps: [(RequestAttempt, MetadataChange, EngineError.Code?)] = [
-            (attempt(1), put, nil), (attempt(2), put, nil), (attempt(3), put, .quotaExceeded),
-            (attempt(1), put, .repeatedRequest), (attempt(4, Sample.stranger), put, nil), (attempt(5), delete, nil),
-            (attempt(6), delete, nil), (attempt(7), delete, .quotaExceeded),
+            (attempt(1, 0, by: reader), put, nil), (attempt(2, 0, by: reader), delete, nil),
+            (attempt(3, 1, by: reader), delete, .quotaExceeded), (attempt(1, 1, by: reader), put, .quotaExceeded),
+            (attempt(10, 2, by: reader), delete, nil), (attempt(4, 1, by: "other"), delete, nil),
+            (attempt(5, 0, by: ""), put, nil), (attempt(5, 1, by: ""), put, .repeatedRequest),
         ]
         for (request, change, expected) in steps {
+            var code = request.number > 0 ? try harness.code(FenceRequest(attempt: request).change) : nil
             harness.cause = ChangeCause(actor: "someone")
             harness.cause?.request = request
-            #expect(try harness.code(change) == expected, "request \(request.token.low)")
+            if code == nil { code = try harness.code(change) }
+            #expect(code == expected, "request \(request.token.low)")
             var operation = MetadataOperation(opID: 1, timestamp: 2, change: change)
             operation.cause = harness.cause
+            harness.cause = nil
             let bytes = operation.encoded
             let decoded = try MetadataOperation(decoding: bytes.span)
             #expect(decoded.cause?.request == request)
         }
-        harness.cause = nil
-        #expect(try harness.refusal(FenceRequest(attempt: attempt(8)).change) == .quotaExceeded)
-        try harness.make(FenceRequest(attempt: attempt(1)).change)
         try harness.expectConsistent()
-        try harness.make(ForgetRequests(requests: steps.map { $0.0 }).change, timestamp: 1_000_000)
-        #expect(try harness.reader.requestWeight(of: Sample.owner.canonicalID) == 32)
+        try harness.make(ForgetRequests(requests: flood + steps.map { $0.0 }).change, timestamp: 1 << 40)
+        #expect(try harness.reader.requestUse(of: Sample.owner.canonicalID) == RequestUse())
         try harness.expectConsistent()
+    }
+
+    @Test("Recent request records have room for a full rate of writes, and deletions pass even beyond that")
+    func recentRequests() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.put("b", "k"), Self.allow(0))
+        let (account, limit) = (Sample.owner.canonicalID, RequestUse.limit(under: try harness.quota()))
+        func code(_ id: UInt64, _ change: MetadataChange, by user: String) throws -> EngineError.Code? {
+            harness.cause = ChangeCause(actor: "someone")
+            harness.cause?.request = RequestAttempt(
+                IdempotencyToken(high: 1, low: id, parameters: 0), number: 0, account: account, user: user)
+            return try harness.code(change)
+        }
+        #expect(try code(1, Sample.put("b", "k"), by: "busy") == nil)
+        let size = try harness.reader.requestUse(of: account).recent
+        #expect(size > 0 && size * 9_600_000 < limit.recent, "20,000 a second for eight minutes")
+        try harness.plant(limit.encode(), at: KeySchema.requestUse(of: account))
+        try harness.plant(limit.encode(), at: KeySchema.requestUse(of: account, user: "busy"))
+        #expect(try code(2, Sample.put("b", "k"), by: "busy") == .quotaExceeded)
+        #expect(try code(3, Sample.put("b", "k"), by: "other") == nil)
+        #expect(try code(4, Sample.delete("b", "k"), by: "busy") == nil)
+    }
+
+    @Test("An account's new buckets are limited even without a quota, until an operator allows more")
+    func buckets() throws {
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.createBucket("older"))
+        harness.cause = ChangeCause(actor: "client")
+        for change in [
+            Sample.createBucket("one"), Sample.createBucket("two"), Sample.deleteBucket("older"), Sample.deleteBucket("one"),
+        ] {
+            try harness.make(change)
+            try harness.expectConsistent("\(change)")
+        }
+        let full = BucketCount(firstID: 1, count: BucketCount.limit(under: nil))
+        try harness.plant(full.encode(), at: KeySchema.bucketCount(of: Sample.owner.canonicalID))
+        #expect(try StateChecker.check(harness.store.makeSnapshot()).problems.contains { $0.contains("their buckets") })
+        #expect(try harness.code(Sample.createBucket("more")) == .quotaExceeded)
+        for change in [
+            Sample.createBucket("theirs", owner: Sample.stranger), Sample.deleteBucket("two"), Sample.createBucket("instead"),
+            Self.allow(4 << 30), Sample.createBucket("more"),
+        ] { try harness.make(change) }
     }
 
     @Test("Under random writes and late censuses the use is exact, and batching changes nothing", arguments: UInt64(1)...4)
@@ -175,6 +233,13 @@ import Testing
 
 extension ApplyHarness {
     fileprivate func quota() throws -> QuotaRecord { try #require(try reader.accountQuotas().first).record }
+
+    /// Stands in for more writes than a test has time for.
+    fileprivate func plant(_ value: [UInt8], at key: [UInt8]) throws {
+        let transaction = store.makeTransaction()
+        transaction.put(value, for: key, in: KeySchema.system)
+        try store.commit(transaction, durability: .synced)
+    }
 
     fileprivate func census() throws -> [CountMetadata] {
         let snapshot = store.makeSnapshot()

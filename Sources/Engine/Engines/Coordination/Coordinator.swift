@@ -150,6 +150,8 @@ package final class Coordinator: Sendable {
             }
             if !found.requests.isEmpty { try await engine.writeUntilCancelled(ForgetRequests(requests: found.requests)) }
             next = found.next
+            // A third of a page has expired if the passes keep up. Otherwise they must not rest, since the writers do not.
+            if found.requests.count > 500 { continue }
             try? await Task.sleep(for: min(start.duration(to: .now), .seconds(1)))
         }
     }

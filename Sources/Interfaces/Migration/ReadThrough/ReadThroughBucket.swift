@@ -7,6 +7,9 @@ import S3Requests
 
 /// A bucket whose objects are partly at the source, as one request sees it. docs/decisions/0021-migration.md has the reasons.
 struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
+    /// Up to here, deleting costs no request to the source.
+    private static var spareNoteCount: UInt64 { 1000 }
+
     let engine: Engine
     let source: S3Client
     let keys: (any KeyService)?
@@ -71,9 +74,26 @@ struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
         throw MigrationError("it lists a key, but does not serve it", kind: .unreachable)
     }
 
+    /// No quota counts notes, and a client can name any number of keys. So once a bucket under a quota has far more notes than
+    /// versions, a key gets none if the source confirms that it has nothing to hide.
+    private func needsNote(_ key: ObjectKey) async throws(EngineError) -> Bool {
+        guard info.controls.hasQuota || info.controls.hasAccountQuota,
+            let noted = try? await engine.bucketUsage(notes, read: .eventual).versionCount,
+            try await noted >= engine.bucketUsage(reference, read: .eventual).versionCount + Self.spareNoteCount
+        else { return true }
+        do {
+            if try await SourceObject.find(source, bucket: info.name, key: key) != nil { return true }
+            if info.versioning == .enabled { return try await !source.confirmedHistory(of: key, in: info.name).isEmpty }
+            return try await source.lists(key, in: info.name)
+        } catch {
+            // Deleting must also work while the source is down.
+            return true
+        }
+    }
+
     /// Gives up the source's object of a key that the caller deletes, in a bucket without versions.
     func forget(_ key: ObjectKey, by caller: BucketReference) async throws(EngineError) {
-        guard try await note(key) == .untouched else { return }
+        guard try await note(key) == .untouched, try await needsNote(key) else { return }
         // The request id belongs to the deletion that follows.
         var caller = caller
         caller.cause?.request = nil
@@ -97,7 +117,10 @@ struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
 
     private func settle(_ key: ObjectKey, from note: KeyNote, _ unchecked: () -> Void) async throws {
         var step = EngineTarget(bucket: self, key: key, old: note, new: .settled)
-        if note == .untouched, try await isHere(key) { return try await step.commit([]) }
+        if note == .untouched, try await isHere(key) {
+            if try await needsNote(key) { try await step.commit([]) }
+            return
+        }
         let history = info.versioning == .enabled ? try await source.confirmedHistory(of: key, in: info.name) : []
         // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
         if history.isEmpty {

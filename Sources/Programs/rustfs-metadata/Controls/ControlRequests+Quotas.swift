@@ -46,7 +46,7 @@ extension ControlRequests {
         if scope == .bucket { return QuotaDocument(scope, id, try reader.quota(of: try reader.existingBucket(id))) }
         let record = try reader.record(KeySchema.quota(ofAccount: id), in: KeySchema.system, QuotaRecord.decode)
         var document = QuotaDocument(scope, accountName(id), record)
-        if document.allowanceBytes != nil { document.usedRequestBytes = try reader.requestWeight(of: id) }
+        if document.allowanceBytes != nil { document.usedRequestBytes = try reader.requestUse(of: id).lasting }
         return document
     }
 

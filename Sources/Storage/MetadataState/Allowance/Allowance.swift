@@ -52,10 +52,6 @@ extension QuotaRecord {
 extension KeySchema {
     /// Present once quotas count metadata.
     package static let metering = Array("metering".utf8)
-    package static let requestWeightPrefix = Array("requests/".utf8)
-
-    /// The total weight of an account's request records.
-    package static func requestWeight(of account: String) -> [UInt8] { requestWeightPrefix + account.utf8 }
 }
 
 extension EngineError {

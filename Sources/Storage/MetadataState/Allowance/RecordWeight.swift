@@ -62,8 +62,3 @@ extension PartRecord {
 extension [LoadedPart] {
     var weight: Int { reduce(0) { $0 + $1.record.weight } }
 }
-
-extension RequestRecord {
-    /// Clients send an id with every write, so an ordinary record counts far less than its size.
-    var weight: UInt64 { UInt64(max(32, encode().count - 256)) }
-}

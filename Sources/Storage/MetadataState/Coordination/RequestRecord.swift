@@ -5,9 +5,11 @@ package final class RequestAttempt: FieldRecord {
     package let number: UInt64
     /// The caller's, which pays for the record. Needs `ClusterVersion.tenants`. It is encoded by what contains the attempt.
     package let account: String?
+    /// Whose share of the account it takes, as in `LeaseRecord.user`. It is encoded after the account.
+    package let user: String
 
-    package init(_ token: IdempotencyToken, number: UInt64, account: String? = nil) {
-        (self.token, self.number, self.account) = (token, number, account)
+    package init(_ token: IdempotencyToken, number: UInt64, account: String? = nil, user: String = "") {
+        (self.token, self.number, self.account, self.user) = (token, number, account, user)
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -18,11 +20,11 @@ package final class RequestAttempt: FieldRecord {
         token = try IdempotencyToken(
             high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), parameters: reader.readUInt64(bytes))
         number = try reader.readUInt64(bytes)
-        account = nil
+        (account, user) = (nil, "")
     }
 
     package static func == (left: RequestAttempt, right: RequestAttempt) -> Bool {
-        left.token == right.token && left.number == right.number && left.account == right.account
+        left.token == right.token && left.number == right.number && left.account == right.account && left.user == right.user
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(token) }
@@ -43,6 +45,7 @@ package struct RequestRecord: FieldRecord {
     package var replies: [MetadataReply]
     /// Nil: it is the embedding program's, or from before `ClusterVersion.tenants`.
     package var account: String?
+    package var user = ""
 
     package init(expiresMilliseconds: UInt64, parameters: UInt64, attempt: UInt64 = 0, replies: [MetadataReply] = []) {
         self.expiresMilliseconds = expiresMilliseconds
@@ -56,7 +59,9 @@ package struct RequestRecord: FieldRecord {
         bytes.appendLittleEndian(parameters)
         bytes.appendLittleEndian(attempt)
         bytes.appendList(replies)
-        if let account { bytes.appendField(account) }
+        guard let account else { return }
+        bytes.appendField(account)
+        bytes.appendField(user)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -64,7 +69,7 @@ package struct RequestRecord: FieldRecord {
         parameters = try reader.readUInt64(bytes)
         attempt = try reader.readUInt64(bytes)
         replies = try reader.readList(bytes)
-        if reader.offset < bytes.byteCount { account = try reader.readText(bytes) }
+        if reader.offset < bytes.byteCount { (account, user) = try (reader.readText(bytes), reader.readText(bytes)) }
     }
 }
 

@@ -136,9 +136,9 @@ extension CountExternalBodies {
     }
 }
 
-extension FenceRequest { var cost: OperationCost { .update * 6 + OperationCost(bytes: 4 * ReadResult.byteCountMax) } }
+extension FenceRequest { var cost: OperationCost { .update * 7 + OperationCost(bytes: 4 * ReadResult.byteCountMax) } }
 extension ForgetRequests {
-    var cost: OperationCost { OperationCost(reads: 3, writes: 2, bytes: 2 * ReadResult.byteCountMax) * requests.count }
+    var cost: OperationCost { OperationCost(reads: 3, writes: 3, bytes: 2 * ReadResult.byteCountMax) * requests.count }
 }
 
 // MARK: The cluster

@@ -79,7 +79,8 @@ struct OperationDecoder: ~Escapable {
 
     mutating func readAttempt(hasAccount: Bool) throws(DecodingError) -> RequestAttempt {
         let attempt: RequestAttempt = try readRecord()
-        return hasAccount ? RequestAttempt(attempt.token, number: attempt.number, account: try readText()) : attempt
+        guard hasAccount else { return attempt }
+        return try RequestAttempt(attempt.token, number: attempt.number, account: readText(), user: readText())
     }
 
     /// Ascending.

@@ -10,7 +10,7 @@ extension MetadataOperation {
     package static let causedLayoutVersion: UInt8 = 4
     /// In the byte of the means: a `RequestAttempt` follows the actor.
     package static let requestFlag: UInt8 = 128
-    /// Beside `requestFlag`: the attempt's account follows it.
+    /// Beside `requestFlag`: the attempt's account and user follow it.
     package static let accountFlag: UInt8 = 64
     /// No body has more holders.
     package static let bodyHolderCountMax = 255
@@ -34,7 +34,10 @@ extension MetadataOperation {
             encoder.write(cause.actor)
             if let request = cause.request {
                 request.append(to: &encoder.bytes)
-                if let account = request.account { encoder.write(account) }
+                if let account = request.account {
+                    encoder.write(account)
+                    encoder.write(request.user)
+                }
             }
         }
         if !bodyHolders.isEmpty || cause != nil {

@@ -22,7 +22,10 @@ extension FenceRequest: LoggedRequest {
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(record: attempt)
-        if let account = attempt.account { encoder.write(account) }
+        if let account = attempt.account {
+            encoder.write(account)
+            encoder.write(attempt.user)
+        }
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {

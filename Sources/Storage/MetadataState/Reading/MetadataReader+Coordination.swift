@@ -73,8 +73,8 @@ extension MetadataReader {
         try record(KeySchema.request(token), in: KeySchema.system, RequestRecord.decode)
     }
 
-    package func requestWeight(of account: String) throws(MetadataReadError) -> UInt64 {
-        try record(KeySchema.requestWeight(of: account), in: KeySchema.system, UInt64.decode) ?? 0
+    package func requestUse(of account: String) throws(MetadataReadError) -> RequestUse {
+        try record(KeySchema.requestUse(of: account), in: KeySchema.system, RequestUse.decode) ?? RequestUse()
     }
 
     /// Looks at up to 1,000 records from a key on, or about 512 KiB of them, since applying `ForgetRequests` reads them again.

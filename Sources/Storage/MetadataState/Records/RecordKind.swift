@@ -27,7 +27,7 @@ package enum RecordKind: CaseIterable, Sendable {
         case .inline, .body, .bodyState, .partWork: .follows([.version, .part])
         case .releaseQueue: .follows([.released])
         case .externalReference: .follows([.version, .part, .released])
-        case .accountCounter: .follows([.request, .lease])
+        case .accountCounter: .follows([.request, .lease, .bucket])
         case .request: .account(limit: "the allowance for request ids")
         case .lease: .account(limit: "the number of leases")
         case .access: .account(limit: "its share of the IAM store")
@@ -70,7 +70,8 @@ package enum RecordKind: CaseIterable, Sendable {
         (KeySchema.releasedPrefix, .released),
         (KeySchema.releaseQueuePrefix, .releaseQueue),
         (KeySchema.requestPrefix, .request),
-        (KeySchema.requestWeightPrefix, .accountCounter),
+        (KeySchema.requestUsePrefix, .accountCounter),
+        (KeySchema.bucketCountPrefix, .accountCounter),
         (KeySchema.leasePrefix, .lease),
         (KeySchema.leaseCountPrefix, .accountCounter),
         (KeySchema.leasedPrefix, .versionIndex),

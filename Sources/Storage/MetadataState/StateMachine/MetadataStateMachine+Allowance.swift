@@ -14,6 +14,9 @@ extension MetadataStateMachine {
             keys = [KeySchema.quota(ofAccount: request.owner.canonicalID)]
             writer.meter?.quotaKeys[nextBucketID] = keys
         }
+        if let name = change.bucket?.name, name.utf8.starts(with: BucketControls.notesPrefix.utf8) {
+            try admit(change, toNotes: name, context, writer)
+        }
         var full: [(key: [UInt8], growth: Int)] = []
         for key in keys {
             if let record: QuotaRecord = try writer.record(key), record.isAllowanceFull {
@@ -45,7 +48,24 @@ extension MetadataStateMachine {
     private mutating func needsNoMeter(_ change: MetadataChange) -> Bool {
         guard case .putObject(let request) = change else { return false }
         if case .external = request.body { return false }
+        if request.bucket.name.utf8.starts(with: BucketControls.notesPrefix.utf8) { return false }
         return bucketCache.withRecord(request.bucket.name) { $0.controls.isUnderQuota } == false
+    }
+
+    /// A bucket of read-through notes is outside its owner's quota, and a node without a source shows it like any other.
+    private mutating func admit(
+        _ change: MetadataChange, toNotes name: String, _ context: ChangeContext,
+        _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        if change.passesFullAllowance || change.opType == .readObject { return }
+        // A client cannot choose the entity tag of inline content, except by copying.
+        if case .putObject(let put) = change, case .inline = put.body, put.etag.high == 0, context.cause?.means != .copy {
+            return
+        }
+        guard let owner = try loadBucket(name, writer)?.record.owner,
+            try writer.contains(KeySchema.quota(ofAccount: owner.canonicalID), in: KeySchema.system)
+        else { return }
+        throw .refused(.quotaExceeded, "under a quota, a bucket of read-through notes can only be emptied")
     }
 
     /// Whether the deletion would only add a marker. There is no end to those, so a full allowance leaves them out.

@@ -78,6 +78,7 @@ extension MetadataStateMachine {
             throw .refused(.invalidArgument, "a bucket's document is too long")
         }
 
+        let count = try bucketCount(addingTo: request.owner.canonicalID, context, writer)
         var record = BucketRecord(
             id: nextBucketID, createdMilliseconds: context.timestamp, owner: request.owner, versioning: .unversioned,
             location: request.location, documents: documents.isEmpty ? nil : context.position)
@@ -90,6 +91,7 @@ extension MetadataStateMachine {
             writer.put(
                 documents.encode(), for: KeySchema.bucketDocuments(record.id), in: KeySchema.system, replacing: nil)
         }
+        try writer.update(KeySchema.bucketCount(of: request.owner.canonicalID)) { $0 = count }
         nextBucketID = BucketID(nextBucketID.value + 1)
         let contribution = writer.put(
             record.encode(), for: KeySchema.bucket(request.name), in: KeySchema.buckets, replacing: nil)
@@ -202,6 +204,7 @@ extension MetadataStateMachine {
         try writer.update(KeySchema.quota(of: bucket.id)) { $0 = QuotaRecord?.none }
         try writer.update(KeySchema.lifecycle(of: bucket.id)) { $0 = LifecycleProgress?.none }
         try setPlacement(nil, of: bucket.id, &writer)
+        try uncount(bucket, &writer)
         writer.delete(KeySchema.bucket(bucket.name), in: KeySchema.buckets, removing: entry.recordContribution)
         if let contribution = entry.countersContribution {
             writer.delete(KeySchema.counters(bucket.id), in: KeySchema.system, removing: contribution)

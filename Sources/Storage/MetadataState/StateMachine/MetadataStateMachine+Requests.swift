@@ -16,39 +16,57 @@ extension MetadataStateMachine {
         }
         let changes = operation.payload.changes
         if changes.allSatisfy({ $0.opType == .readObject || $0.opType == .checkObject }) { return nil }
-        return try lackOfRoom(for: attempt, mayUseReserve: changes.allSatisfy(\.passesFullAllowance), writer)
-    }
-
-    /// No record is evicted, because its write could then take effect twice. The reserve is as large as the allowance.
-    private func lackOfRoom(
-        for attempt: RequestAttempt, mayUseReserve: Bool, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> EngineError? {
-        guard let account = attempt.account, let used: UInt64 = try writer.record(KeySchema.requestWeight(of: account)) else {
-            return nil
+        if changes.contains(where: { $0.opType == .readObject }), let lack = try lackOfRoom(\.lasting, for: attempt, writer) {
+            return lack
         }
-        let quota: QuotaRecord? = try writer.record(KeySchema.quota(ofAccount: account))
-        let allowance = quota?.allowance ?? Allowance.openByteCount
-        guard (mayUseReserve ? used / 2 : used) >= allowance else { return nil }
-        return EngineError(.quotaExceeded, "the account's allowance for request ids is used up; wait, or send no request id")
+        if attempt.number > 0 {
+            // Its fence was admitted, and one reply adds little to that.
+            if changes.count == 1 { return nil }
+            return try lackOfRoom(\.lasting, for: attempt, reserve: RequestUse.retryReserveByteCount, writer)
+        }
+        // Deleting always works. These records are bounded by how many entries fit into their few minutes.
+        return changes.allSatisfy(\.passesFullAllowance) ? nil : try lackOfRoom(\.recent, for: attempt, writer)
     }
 
-    /// Changes a record together with its account's total.
+    /// No record is evicted, because its write could then take effect twice.
+    private func lackOfRoom(
+        _ measure: (RequestUse) -> UInt64, for attempt: RequestAttempt, reserve: UInt64 = 0,
+        _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> EngineError? {
+        guard let account = attempt.account, let total: RequestUse = try writer.record(KeySchema.requestUse(of: account))
+        else { return nil }
+        let quota: QuotaRecord? = try writer.record(KeySchema.quota(ofAccount: account))
+        let limit = min(measure(RequestUse.limit(under: quota)), UInt64.max - reserve) + reserve
+        if measure(total) < limit { return nil }
+        let own: RequestUse = try writer.record(KeySchema.requestUse(of: account, user: attempt.user)) ?? RequestUse()
+        if RequestUse.hasRoom(own: measure(own), total: measure(total), limit: limit) { return nil }
+        return EngineError(.quotaExceeded, "the user's allowance for request ids is used up; wait, or send no request id")
+    }
+
+    /// Changes a record together with the totals of its account and its user.
     private func updateRequest(
         _ attempt: RequestAttempt, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ change: (inout RequestRecord?) -> Void
     ) throws(ApplyStop) {
-        var account = attempt.account
-        var growth: UInt64 = 0
+        var (before, after) = (RequestUse(), RequestUse())
+        var keys: [[UInt8]] = []
         try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
-            if let old = record, old.account != nil { (account, growth) = (old.account, 0 &- old.weight) }
+            let old = record?.account == nil ? nil : record
             change(&record)
+            guard let account = old?.account ?? attempt.account else { return }
             record?.account = account
-            growth &+= record?.weight ?? 0
+            record?.user = old?.user ?? attempt.user
+            if let old { before = old.use }
+            if let record { after = record.use }
+            keys = (record ?? old)?.useKeys ?? []
         }
-        guard let account, growth != 0 else { return }
-        try writer.update(KeySchema.requestWeight(of: account)) { (total: inout UInt64?) in
-            let sum = (total ?? 0) &+ growth
-            total = sum == 0 ? nil : sum
+        for key in keys where before != after {
+            try writer.update(key) { (total: inout RequestUse?) in
+                var sum = total ?? RequestUse()
+                sum.recent &+= after.recent &- before.recent
+                sum.lasting &+= after.lasting &- before.lasting
+                total = sum == RequestUse() ? nil : sum
+            }
         }
     }
 
@@ -75,7 +93,10 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> MetadataReply {
         let (key, parameters) = (KeySchema.request(attempt.token), attempt.token.parameters)
         let known: RequestRecord? = try writer.record(key)
-        if known == nil { try refuse(lackOfRoom(for: attempt, mayUseReserve: true, writer)) }
+        // A retry makes its record a lasting one.
+        if known?.use.lasting ?? 0 == 0 {
+            try refuse(lackOfRoom(\.lasting, for: attempt, reserve: RequestUse.retryReserveByteCount, writer))
+        }
         var record = known ?? RequestRecord(expiresMilliseconds: 0, parameters: parameters)
         guard record.parameters == parameters else { throw .refused(.idempotencyMismatch) }
         record.attempt = max(record.attempt, attempt.number)

@@ -9,6 +9,7 @@ struct CountLedger {
         case references = "the counts of external bodies do not match the versions and parts"
         case queues = "the queues do not match the released bodies"
         case requests = "the accounts' totals do not match the request records"
+        case buckets = "the accounts' totals do not match their buckets"
         case nullVersions = "the null index does not match the versions"
         case liveCopies = "the live copies do not match the references to them"
         case copyQueues = "the queues of reserved and released copies do not match the copies"
@@ -55,11 +56,18 @@ extension StateChecker {
         } else if key.starts(with: KeySchema.releasedPrefix) {
             if let body: ReleasedBody = try systemRecord(key) { try checkReleased(key, body) }
         } else if key.starts(with: KeySchema.requestPrefix) {
-            if let record: RequestRecord = try systemRecord(key), let account = record.account {
-                ledger.found(.requests, KeySchema.requestWeight(of: account), count: record.weight)
+            if let record: RequestRecord = try systemRecord(key) {
+                let use = record.use
+                for key in record.useKeys {
+                    ledger.found(.requests, key + [0], count: use.recent)
+                    ledger.found(.requests, key + [1], count: use.lasting)
+                }
             }
-        } else if key.starts(with: KeySchema.requestWeightPrefix) {
-            if let weight: UInt64 = try systemRecord(key) { ledger.stated(.requests, key, count: weight) }
+        } else if key.starts(with: KeySchema.requestUsePrefix) {
+            if let use: RequestUse = try systemRecord(key) {
+                ledger.stated(.requests, key + [0], count: use.recent)
+                ledger.stated(.requests, key + [1], count: use.lasting)
+            }
         } else {
             return false
         }

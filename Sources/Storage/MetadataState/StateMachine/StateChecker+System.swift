@@ -38,6 +38,9 @@ extension StateChecker {
                 _ = try checker.read(key, in: KeySchema.system, CursorRecord.decode)
             } else if key.starts(with: KeySchema.abandonedPrefix) {
                 _ = try checker.read(key, in: KeySchema.system, AbandonedRecord.decode)
+            } else if key.starts(with: KeySchema.bucketCountPrefix) {
+                let record = try checker.read(key, in: KeySchema.system, BucketCount.decode)
+                checker.ledger.stated(.buckets, key, count: record?.count ?? 0)
             } else if key.starts(with: KeySchema.lostPrefix) {
                 try checker.checkLost(key)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
@@ -90,6 +93,12 @@ extension StateChecker {
             checker.buckets[record.id] = (String(decoding: key, as: UTF8.self), record.owner.canonicalID)
             if !bucketIDs.insert(record.id).inserted || record.id >= next {
                 checker.report.add("buckets \(Self.hex(key)): its id is invalid or duplicated")
+            }
+            let countKey = KeySchema.bucketCount(of: record.owner.canonicalID)
+            if let count = try checker.read(countKey, in: KeySchema.system, BucketCount.decode),
+                record.id.value >= count.firstID
+            {
+                checker.ledger.found(.buckets, countKey)
             }
             if record.documents != nil {
                 documentedIDs.insert(record.id)
