@@ -164,9 +164,8 @@ let package = Package(
         module(
             "Sources/Interfaces/SharedOperations",
             [
-                "AccessPolicy", "Authorization", "BodyIdentity", "Checksum", "Encryption", "Engines", "MetadataState",
-                "TextFormats",
-                "Crypto", "NIOCore", "NIOPosix",
+                "AccessPolicy", "Authorization", "BodyIdentity", "Checksum", "Encryption", "Engines", "Fairness",
+                "MetadataState", "TextFormats", "Crypto", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Interfaces/WebConsole",

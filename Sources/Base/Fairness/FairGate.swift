@@ -53,6 +53,8 @@ package struct FairGate<Waiter: Sendable>: Sendable {
     private var lastSlot: Int?
     /// The slots that have a queue.
     private var queued: [Int] = []
+    /// When each active account was last seen. Requests update it only once a period.
+    private var accounts: [String: UInt64] = [:]
     private var totalWeight = 0
     private var load = GateLoad()
     private var now: UInt64 = 0
@@ -125,6 +127,14 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         }
     }
 
+    /// Whether another account is active. The one that asks becomes active too.
+    /// - Parameter alias: another `Tenant.account` of the same account.
+    package mutating func isShared(by account: String, alias: String, at time: UInt64) -> Bool {
+        advance(to: time)
+        accounts[account] = now
+        return accounts.keys.contains { $0 != account && $0 != alias }
+    }
+
     var hasVerdicts: Bool { !verdicts.isEmpty }
 
     /// Any other mutating call may have produced some.
@@ -173,6 +183,7 @@ package struct FairGate<Waiter: Sendable>: Sendable {
         let slot = freeSlots.popLast() ?? slots.count
         if slot == slots.count { slots.append(new) } else { slots[slot] = new }
         active[tenant] = slot
+        accounts[tenant.account] = now
         totalWeight += new.weight
         return slot
     }
@@ -223,6 +234,8 @@ package struct FairGate<Waiter: Sendable>: Sendable {
     private mutating func expire(keepingFresh: Bool) {
         (load, lastSlot) = (GateLoad(), nil)
         for slot in active.values.sorted() {
+            let account = slots[slot].tenant.account
+            accounts[account] = max(accounts[account] ?? 0, slots[slot].lastSeen)
             let kept = keepingFresh ? slots[slot].fresh : GateLoad()
             slots[slot].load = kept
             slots[slot].fresh = GateLoad()
@@ -235,5 +248,6 @@ package struct FairGate<Waiter: Sendable>: Sendable {
             totalWeight -= slots[slot].weight
             freeSlots.append(slot)
         }
+        accounts = accounts.filter { [now] in now - $0.value < Self.activeMilliseconds }
     }
 }

@@ -72,6 +72,10 @@ package final class TenantGate: Sendable {
     /// - Parameter weights: by `Tenant.label`.
     package func setWeights(_ weights: [String: Int]) { update { state, _ in state.gate.setWeights(weights) } }
 
+    func isShared(by account: String, alias: String) -> Bool {
+        update { state, now in state.gate.isShared(by: account, alias: alias, at: now) }
+    }
+
     package var figures: GateFigures {
         update { state, now in
             state.gate.advance(to: now)

@@ -154,6 +154,17 @@ extension BodyExchange {
         }
     }
 
+    /// Waits for up to 200 ms until a new body would find only a few windows ahead of it on the way to the peers.
+    func awaitShortBacklog() async {
+        for _ in 0..<40 {
+            let backlog: UInt64 = await withCheckedContinuation { caller in
+                loop.execute { [self] in caller.resume(returning: uploads.values.reduce(0) { $0 + $1.upload.backlog }) }
+            }
+            if backlog <= UInt64(4 * settings.upload.windowByteCount) { return }
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+    }
+
     // MARK: On the loop
 
     private func sendToReceivers(of stream: BodyMessage.Stream, _ message: BodyMessage) {

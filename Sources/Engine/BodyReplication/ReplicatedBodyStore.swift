@@ -1,6 +1,7 @@
 package import BodyIdentity
 package import Engines
 package import MetadataState
+import NIOPosix
 import ObjectDataStore
 import Raft
 package import ReplicaCore
@@ -21,6 +22,10 @@ package final class ReplicatedBodyStore: BodyStore {
     package var lifetimes: BodyLifetimes { keeper.lifetimes }
     package var heldCount: Int { keeper.store.heldCount }
     package var keepsFiles: Bool { !keeper.exchange.isReader }
+
+    package func passQueues() async {
+        if await keeper.store.threads.runBlocking({ true }) == true { await keeper.exchange.awaitShortBacklog() }
+    }
 
     package func makeBodyID() -> BodyID { keeper.store.makeID() }
 

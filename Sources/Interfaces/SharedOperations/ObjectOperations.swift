@@ -1,6 +1,7 @@
 package import Authorization
 package import Encryption
 package import Engines
+package import Fairness
 package import MetadataState
 package import NIOCore
 
@@ -13,12 +14,16 @@ package final class ObjectOperations<Engine: ObjectEngine>: Sendable {
     package let defaultOwnership: ObjectOwnership
     /// Nil: only keys that clients bring can encrypt.
     let keys: (any KeyService)?
+    /// Nil: accounts take no turns.
+    package let turns: AccountTurns?
 
     var engine: Engine { access.engine }
 
     package init(
-        access: AccessDecider<Engine>, hashing: S3HashingPool, defaultOwnership: ObjectOwnership, keys: (any KeyService)?
+        access: AccessDecider<Engine>, hashing: S3HashingPool, defaultOwnership: ObjectOwnership, keys: (any KeyService)?,
+        turns: AccountTurns? = nil
     ) {
+        self.turns = turns
         (self.access, self.hashing, self.defaultOwnership, self.keys) = (access, hashing, defaultOwnership, keys)
     }
 

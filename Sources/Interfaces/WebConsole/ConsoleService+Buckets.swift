@@ -5,6 +5,7 @@ import HTTP1Server
 import MetadataState
 import NIOHTTP1
 import S3API
+import SharedOperations
 
 struct BucketPage: Encodable {
     struct Bucket: Encodable {
@@ -29,6 +30,12 @@ extension ConsoleService {
         (origin.tlsVersion, origin.userAgent) = (request.tlsVersion?.rawValue, request.headers.first(name: "user-agent"))
         let asked = ClientRequest(
             .listBuckets, bucket: "", key: [], by: S3Identity(caller), from: origin, nowMilliseconds: authority.clock())
+        return try await s3.operations.objects.inTurn(of: asked.identity) { () async throws(S3Error) -> BucketPage in
+            try await buckets(after: name, for: asked)
+        }
+    }
+
+    private func buckets(after name: String, for asked: ClientRequest) async throws(S3Error) -> BucketPage {
         _ = try await s3.operations.access.right(of: asked)
         let listing = ListBuckets(owner: asked.identity.owner.canonicalID, startAfter: name, maxBuckets: BucketPage.countMax)
         do throws(EngineError) {

@@ -59,8 +59,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     ///   - masterSecrets: see `MasterSecrets`.
     init(
         _ engine: Engine, front: (KeyManager) -> Front, _ configuration: ServerConfiguration, masterSecrets: [String],
-        metrics: PrometheusMetricsFactory,
-        logger: Logger
+        loops: MultiThreadedEventLoopGroup, metrics: PrometheusMetricsFactory, logger: Logger
     ) {
         self.engine = engine
         exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
@@ -76,7 +75,11 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         let gateSettings = GateSettings(configuration)
         let gate = TenantGate(gateSettings ?? GateSettings())
         self.gate = gate
-        if gateSettings != nil { service.gate = gate }
+        if let gateSettings {
+            service.gate = gate
+            service.turns = engine.makeTurns(
+                between: credentials.map(\.owner), gate, gateSettings, loops: loops, hashing: hashingThreads)
+        }
         metrics.registerGate(gate, work: engine.gates)
         service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)

@@ -116,7 +116,8 @@ private struct Node: Service {
     ) async throws {
         func run<Front: ObjectEngine>(front: (KeyManager) -> Front) async throws {
             let backend = Backend(
-                engine, front: front, configuration, masterSecrets: masterSecrets, metrics: server.metrics, logger: logger)
+                engine, front: front, configuration, masterSecrets: masterSecrets, loops: loops, metrics: server.metrics,
+                logger: logger)
             try await ending(with: backend.close) {
                 try await serve(backend, on: loops, peers: try await startPeers())
                 await leave()

@@ -113,6 +113,13 @@ package struct BodyUpload: Sendable {
         replicas.filter { $0.phase == .receiving && $0.node != node }.map(\.node)
     }
 
+    /// Bytes that a majority of the voters has yet to take. Those for a distant voter count less, since most are merely in flight.
+    package var backlog: UInt64 {
+        let voters = replicas.filter { $0.phase.failure == nil && configuration.hasVoter($0.node) }
+        let lags = voters.map { (sent - $0.accepted) / UInt64(max(1, $0.windowCount)) }.sorted()
+        return lags.isEmpty ? 0 : lags[lags.count / 2]
+    }
+
     // MARK: The writer
 
     package mutating func send(byteCount: Int, at now: ClockReading) {

@@ -20,6 +20,8 @@ package protocol BodyStore: AnyObject, Sendable {
     func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader
     /// Deletes every copy of bodies that no record names or will name.
     func discard(_ ids: [BodyID]) async
+    /// Takes as long as a new body would wait behind the others.
+    func passQueues() async
 
     /// The nodes that hold a new body, for the operation that names it; a second call returns none. In a cluster they must form
     /// a quorum (`areBodiesDurable`). A single node reports none.
@@ -37,6 +39,7 @@ package protocol BodyStore: AnyObject, Sendable {
 
 extension BodyStore {
     package var keepsFiles: Bool { true }
+    package func passQueues() async {}
 }
 
 package enum BodyReadPurpose: Sendable {

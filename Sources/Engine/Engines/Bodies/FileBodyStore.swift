@@ -67,6 +67,8 @@ final class FileBodyStore: BodyStore {
 
     func stopThreads() async { try? await files.threads.shutdownGracefully() }
 
+    func passQueues() async { _ = await files.threads.runBlocking { true } }
+
     // MARK: Sweeping
 
     /// Deletes what earlier starts left, in the background.

@@ -1,4 +1,5 @@
 package import Authorization
+package import Fairness
 package import HTTP1Server
 package import NIOCore
 package import SharedOperations
@@ -8,13 +9,20 @@ extension S3RequestBody {
     ///
     /// - Throws: what is wrong with a collected body; of a stream, `next()` and `collect(upTo:)` say it.
     package init(
-        _ body: HTTPRequestBody, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop
+        _ body: HTTPRequestBody, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop,
+        line: AccountTurns.Line? = nil
     ) async throws(S3Error) {
+        if case .streamed(let source) = body {
+            self = .streamed(VerifiedBodyStream(source: source, plan: plan, hashing: hashing, eventLoop: eventLoop, line: line))
+            return
+        }
         if let body = try Self(atOnce: body, plan: plan, hashing: hashing, eventLoop: eventLoop) {
             self = body
             return
         }
         guard case .collected(let bytes) = body else { preconditionFailure("a streamed body is verified while it is read") }
+        let turn = await line?.take()
+        defer { turn?.end() }
         let verified: Result<S3RequestBody, S3Error>
         do {
             verified = try await hashing.start(on: eventLoop) { Self.verify(bytes, plan: plan) }.get()

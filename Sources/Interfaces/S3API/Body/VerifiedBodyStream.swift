@@ -1,4 +1,5 @@
 package import Authorization
+package import Fairness
 package import HTTP1Server
 package import NIOCore
 package import SharedOperations
@@ -13,6 +14,7 @@ package final class VerifiedBodyStream: S3BodyStream {
     package let declaredByteCount: UInt64?
     private let source: any HTTPBodyStream
     private let hashing: S3HashingPool
+    private let line: AccountTurns.Line?
     private let eventLoop: any EventLoop
     private let offloadedByteCountMin: Int
     private let digester: Mutex<BodyDigester>
@@ -33,7 +35,11 @@ package final class VerifiedBodyStream: S3BodyStream {
         case failed(S3Error)
     }
 
-    package init(source: any HTTPBodyStream, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop) {
+    package init(
+        source: any HTTPBodyStream, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop,
+        line: AccountTurns.Line? = nil
+    ) {
+        self.line = line
         self.source = source
         self.hashing = hashing
         self.eventLoop = eventLoop
@@ -139,8 +145,10 @@ package final class VerifiedBodyStream: S3BodyStream {
         let items = state.gathered
         state.gathered = []
         state.gatheredByteCount = 0
-        state.job = hashing.start(on: eventLoop) { [self] in
-            digester.withLock { digester in
+        let turn = await line?.take()
+        state.job = hashing.start(on: eventLoop) { [self] () -> S3Error? in
+            defer { turn?.end() }
+            return digester.withLock { digester -> S3Error? in
                 do throws(S3Error) {
                     for item in items { try digester.process(item) }
                     return nil

@@ -36,7 +36,8 @@ extension S3Service {
             var put = admitted.request
             put.facts.admit(try await operations.access.decide(put.facts))
             put.body = try await S3RequestBody(
-                .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop)
+                .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop,
+                line: operations.objects.line(of: put.identity))
             do throws(S3Error) {
                 return HTTPResponse(toForm: fields, of: put, stored: try await perform(put))
             } catch { throw body.failure ?? error }

@@ -75,8 +75,11 @@ extension S3Operations {
         cipher: ObjectCipher?, storageClass: String?, part: UInt16? = nil
     ) async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) {
         if range.upperBound - range.lowerBound <= UInt64(VersionBody.inlineByteCountMax) {
-            let bytes = try await wholeContent(range, reader, request)
-            return (.inline(bytes), try await objects.hashing(bytes, with: hasher, on: request.eventLoop))
+            return try await objects.inTurn(of: request.identity) {
+                [hasher] () async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) in
+                let bytes = try await wholeContent(range, reader, request)
+                return (.inline(bytes), try await objects.hashing(bytes, with: hasher, on: request.eventLoop))
+            }
         }
         // A request that must fail moves no gigabytes first.
         try await objects.checkRoom(for: range.upperBound - range.lowerBound, part: part, request.facts)
@@ -113,8 +116,10 @@ extension S3Operations {
         _ range: Range<UInt64>, from reader: Plaintext, to writer: any ObjectBodyWriter, _ initial: ContentHasher,
         _ request: S3Request
     ) async throws(S3Error) -> ContentHasher {
-        let read = { @Sendable (offset: UInt64) async throws(S3Error) -> ByteBuffer in
-            try await request.answering { () async throws(EngineError) in try await reader.next(in: range, at: offset) }
+        let read = { @Sendable [objects] (offset: UInt64) async throws(S3Error) -> ByteBuffer in
+            try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> ByteBuffer in
+                try await request.answering { () async throws(EngineError) in try await reader.next(in: range, at: offset) }
+            }
         }
         var hasher = initial
         var offset = range.lowerBound
@@ -125,8 +130,7 @@ extension S3Operations {
             let piece = current
             let position = offset + UInt64(piece.readableBytes)
             async let following = read(position)
-            hasher = try await objects.hashing(piece, with: hasher, on: request.eventLoop)
-            try await request.answering { () async throws(EngineError) in try await writer.write(piece) }
+            hasher = try await objects.append(piece, to: writer, hasher, request.facts, on: request.eventLoop)
             offset = position
             do { current = try await following } catch { throw (error as? S3Error) ?? .internalError(because: "\(error)") }
         }

@@ -2,6 +2,7 @@ import Authorization
 import Crypto
 import Encryption
 import Engines
+import Fairness
 import HTTP1Server
 import MetadataState
 import NIOCore
@@ -121,12 +122,21 @@ extension S3Operations {
         of reader: Plaintext, range: Range<UInt64>, request: ClientRequest
     ) async throws(S3Error) -> HTTPResponseBody {
         let first = try await request.answering { () async throws(EngineError) in
-            try await reader.next(in: range, at: range.lowerBound, maxByteCount: HTTPResponsePiece.firstByteCountMax)
+            try await nextPiece(
+                of: reader, in: range, at: range.lowerBound, HTTPResponsePiece.firstByteCountMax, for: request.identity)
         }
         if UInt64(first.readableBytes) == range.upperBound - range.lowerBound { return .bytes(first) }
         return .streamed(byteCount: range.upperBound - range.lowerBound) { [self, identity = request.identity] writer in
             try await send(reader, range: range, first: first, to: writer, for: identity)
         }
+    }
+
+    private func nextPiece(
+        of reader: Plaintext, in range: Range<UInt64>, at offset: UInt64, _ byteCountMax: Int, for identity: S3Identity
+    ) async throws(EngineError) -> ByteBuffer {
+        let turn = await objects.line(of: identity)?.take()
+        defer { turn?.end() }
+        return try await reader.next(in: range, at: offset, maxByteCount: byteCountMax)
     }
 
     /// A failure breaks the transfer off: never wrong bytes, never a short object.
@@ -138,7 +148,7 @@ extension S3Operations {
         var pieceByteCountMax = try await writer.write(first)
         while offset < range.upperBound {
             try access.credentials.requireValid(identity)
-            let piece = try await reader.next(in: range, at: offset, maxByteCount: pieceByteCountMax)
+            let piece = try await nextPiece(of: reader, in: range, at: offset, pieceByteCountMax, for: identity)
             offset += UInt64(piece.readableBytes)
             pieceByteCountMax = try await writer.write(piece)
         }

@@ -1,6 +1,7 @@
 package import Authorization
 package import Encryption
 package import Engines
+package import Fairness
 package import HTTP1Server
 package import MetadataState
 package import SharedOperations
@@ -25,14 +26,16 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
     package init(
         engine: Engine, region: String, hashing: S3HashingPool, credentials: S3CredentialStore = S3CredentialStore([]),
         defaultOwnership: ObjectOwnership = .bucketOwnerEnforced, notificationTargets: (any NotificationTargets)? = nil,
-        keys: (any KeyService)? = nil, lifecycleDay: LifecycleDay = .real, allowsCustomerKeysWithoutTLS: Bool = false
+        keys: (any KeyService)? = nil, lifecycleDay: LifecycleDay = .real, allowsCustomerKeysWithoutTLS: Bool = false,
+        turns: AccountTurns? = nil
     ) {
         (self.lifecycleDay, self.allowsCustomerKeysWithoutTLS) = (lifecycleDay, allowsCustomerKeysWithoutTLS)
         self.notificationTargets = notificationTargets
         self.engine = engine
         self.region = region
         access = AccessDecider(engine: engine, credentials: credentials, region: region)
-        objects = ObjectOperations(access: access, hashing: hashing, defaultOwnership: defaultOwnership, keys: keys)
+        objects = ObjectOperations(
+            access: access, hashing: hashing, defaultOwnership: defaultOwnership, keys: keys, turns: turns)
     }
 
     /// How a request is answered. The operations that most requests are need no task where they need not wait.

@@ -47,7 +47,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         self.operations = S3Operations(
             engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
             defaultOwnership: configuration.objectOwnership, notificationTargets: configuration.notificationTargets, keys: keys,
-            lifecycleDay: configuration.lifecycleDay, allowsCustomerKeysWithoutTLS: configuration.allowsCustomerKeysWithoutTLS)
+            lifecycleDay: configuration.lifecycleDay, allowsCustomerKeysWithoutTLS: configuration.allowsCustomerKeysWithoutTLS,
+            turns: configuration.turns)
         self.configuration = configuration
         self.verifier = SignatureVerifier(
             region: configuration.region, credentials: credentials, limits: configuration.limits,
@@ -166,7 +167,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         var right = operations.access.rightAtHand(of: admitted.request.facts)
         // The body may take longer than the access records stay as they are.
         if case .streamed = body, right?.access != nil { right = nil }
-        guard let decided = right,
+        guard let decided = right, call.hasWholeBody || configuration.turns == nil,
             let verified = try S3RequestBody(atOnce: body, plan: admitted.plan, hashing: hashing, eventLoop: eventLoop)
         else {
             let (waiting, plan, right) = (admitted.request, admitted.plan, right)
@@ -174,13 +175,15 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 await response(call) { () async throws(S3Error) in
                     var request = waiting
                     // The body of a request that is refused is not read.
-                    let decided = if let right { right } else { try await operations.access.right(of: request.facts) }
+                    let decided = if let right { right } else { try await rightInTurn(of: request) }
                     request.facts.admit(decided)
                     // Even a small body is streamed if its client waits for `100 Continue`.
                     var timed: TimedBodyStream?
                     if call.work == .write, case .streamed(let source) = body { timed = TimedBodyStream(source) }
                     let source = timed.map { HTTPRequestBody.streamed($0) } ?? body
-                    request.body = try await S3RequestBody(source, plan: plan, hashing: hashing, eventLoop: eventLoop)
+                    request.body = try await S3RequestBody(
+                        source, plan: plan, hashing: hashing, eventLoop: eventLoop,
+                        line: operations.objects.line(of: request.identity))
                     if request.operation.row.body == .document, case .streamed = request.body {
                         // As long as it takes, the caller's rights may go.
                         let document = try await request.body.collect(upTo: AdmittedRequest.documentByteCountMax)
@@ -231,6 +234,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         case .later(let produce):
             return .later(holding: exchange.admitted.heldByteCount) { [self] in
                 await response(exchange.call) { () async throws(S3Error) in
+                    if takesTurn(exchange.request.operation) { return try await perform(exchange.request) }
                     do throws(S3Error) { return try await produce() } catch {
                         return try await retry(exchange.request, after: error)
                     }
@@ -249,7 +253,30 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
+    /// Whether all of an operation is one costly step. The others are cheap, or take a turn for each piece of their bodies.
+    private func takesTurn(_ operation: S3Operation) -> Bool {
+        switch operation {
+        case .getObject, .headObject, .putObject, .deleteObject, .uploadPart, .copyObject, .uploadPartCopy: false
+        default: configuration.turns != nil
+        }
+    }
+
+    /// Deciding may have to load and compile the bucket's documents.
+    private func rightInTurn(of request: S3Request) async throws(S3Error) -> BucketRight {
+        let turn = takesTurn(request.operation) ? await operations.objects.line(of: request.identity)?.take() : nil
+        defer { turn?.end() }
+        return try await operations.access.right(of: request.facts)
+    }
+
     func perform(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        guard takesTurn(request.operation) else { return try await performAndRetry(request) }
+        // Retries keep the turn. At the end of the line, their decisions would be outdated again.
+        return try await operations.objects.inTurn(of: request.identity) { () async throws(S3Error) -> HTTPResponse in
+            try await performAndRetry(request)
+        }
+    }
+
+    private func performAndRetry(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         do throws(S3Error) { return try await operations.perform(request) } catch {
             return try await retry(request, after: error)
         }

@@ -38,6 +38,8 @@ package struct S3ServiceConfiguration: Sendable {
     package var allowsCustomerKeysWithoutTLS = false
     /// Nil: tenants are not held to their shares.
     package var gate: TenantGate?
+    /// Nil: accounts take no turns for their costly steps.
+    package var turns: AccountTurns?
 
     package init(
         region: String = "us-east-1", credentials: S3CredentialStore, hostID: String = "rustfs-metadata",

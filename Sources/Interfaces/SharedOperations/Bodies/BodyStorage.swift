@@ -2,6 +2,7 @@ package import Authorization
 package import BodyIdentity
 package import Encryption
 package import Engines
+import Fairness
 package import MetadataState
 package import NIOCore
 
@@ -61,7 +62,7 @@ extension ObjectOperations {
             let (cipher, storageClass) = try await beforeStoring()
             let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
             let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
-                try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
+                _ = try await append(bytes, to: writer, ContentHasher(md5: false, checksum: nil), request, on: body.eventLoop)
             }
             return (ReceivedContent(body: .stored(stored), digests: digests), request)
         case .streamed(let stream):
@@ -90,9 +91,8 @@ extension ObjectOperations {
                 var piece: ByteBuffer? = first
                 while let bytes = piece {
                     try access.credentials.requireValid(request.identity)
-                    hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
                     if bytes.readableBytes > 0 {
-                        try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
+                        hasher = try await append(bytes, to: writer, hasher, request, on: body.eventLoop)
                     }
                     piece = try await stream.next()
                 }
@@ -101,6 +101,18 @@ extension ObjectOperations {
             var digests = await stream.digests
             digests.checksum = digests.checksum ?? hasher.objectChecksum
             return (ReceivedContent(body: .stored(stored), digests: digests), admitted)
+        }
+    }
+
+    /// Hashes and writes one piece of a body, in one turn. - Returns: the hasher after it.
+    package func append(
+        _ bytes: ByteBuffer, to writer: any ObjectBodyWriter, _ hasher: ContentHasher, _ request: ClientRequest,
+        on eventLoop: any EventLoop
+    ) async throws(S3Error) -> ContentHasher {
+        try await inTurn(of: request.identity) { () async throws(S3Error) -> ContentHasher in
+            let next = try await hashing(bytes, with: hasher, on: eventLoop)
+            try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
+            return next
         }
     }
 
@@ -148,14 +160,23 @@ extension ObjectOperations {
         _ body: NewBody, _ request: ClientRequest, cipher: ObjectCipher?, part: UInt16,
         _ write: (any ObjectBodyWriter) async throws(S3Error) -> Void
     ) async throws(S3Error) -> StoredBody {
-        let plain = try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter(for: body) }
-        let writer = cipher.map { EncryptingWriter(plain, $0, part: part) } ?? plain
+        let line = line(of: request.identity)
+        if await line?.openBody() == false { throw .beyondShare }
+        defer { line?.closeBody() }
+        var writer = try await inTurn(of: request.identity) { () async throws(S3Error) -> any ObjectBodyWriter in
+            try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter(for: body) }
+        }
+        if let cipher { writer = EncryptingWriter(writer, cipher, part: part) }
         do throws(S3Error) {
             try await write(writer)
             try access.credentials.requireValid(request.identity)
-            return try await request.answering { () async throws(EngineError) in try await writer.finish() }
+            return try await inTurn(of: request.identity) { [writer] () async throws(S3Error) -> StoredBody in
+                try await request.answering { () async throws(EngineError) in try await writer.finish() }
+            }
         } catch {
+            let turn = await line?.take()
             await writer.abort()
+            turn?.end()
             throw error
         }
     }

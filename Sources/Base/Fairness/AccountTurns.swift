@@ -1,0 +1,128 @@
+import NIOCore
+import Synchronization
+
+/// Runs one `StepQueue` for all interfaces of a node. Any thread may call it.
+package final class AccountTurns: Sendable {
+    /// Where one account's steps wait.
+    package struct Line: Sendable {
+        fileprivate let turns: AccountTurns
+        fileprivate let account: String
+
+        /// - Returns: nil if no turn is needed, because the task has one or no other account is active.
+        package func take() async -> Turn? {
+            guard !AccountTurns.isInTurn.get(), turns.gate.isShared(by: account, alias: turns.aliases[account] ?? "") else {
+                return nil
+            }
+            let ticket: Queue.Ticket = await withCheckedContinuation { turns.enter($0, of: account) }
+            // Steps that never suspend would otherwise follow one another on an event loop without ever forming a line.
+            await Task.yield()
+            return Turn(turns: turns, ticket: ticket)
+        }
+
+        /// - Parameter step: must not wait for a client. It is told whether it may have waited for its turn.
+        package func run<Value, Failure: Error>(_ step: (Bool) async throws(Failure) -> Value) async throws(Failure) -> Value {
+            guard let turn = await take() else { return try await step(false) }
+            defer { turn.end() }
+            return try await AccountTurns.isInTurn.withValue(true) { () async -> Result<Value, Failure> in
+                do throws(Failure) { return .success(try await step(true)) } catch { return .failure(error) }
+            }.get()
+        }
+
+        /// Counts a body that is being written, until `closeBody`.
+        /// - Returns: false if the account still has too many after ten seconds, or the task is cancelled meanwhile.
+        package func openBody() async -> Bool {
+            for _ in 0..<100 {
+                let hasRoom = turns.state.withLock { state in
+                    guard state.bodyCounts[account, default: 0] < turns.bodyCountMax else { return false }
+                    state.bodyCounts[account, default: 0] += 1
+                    return true
+                }
+                if hasRoom { return true }
+                do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
+            }
+            return false
+        }
+
+        package func closeBody() { turns.state.withLock { $0.bodyCounts[account, default: 0] -= 1 } }
+    }
+
+    package struct Turn: Sendable {
+        fileprivate let turns: AccountTurns
+        fileprivate let ticket: Queue.Ticket
+
+        /// At most once. A turn that is never ended lapses.
+        package func end() { turns.update { state, now in state.queue.leave(ticket, at: now) } }
+    }
+
+    fileprivate struct Waiter: Sendable {
+        let caller: CheckedContinuation<Queue.Ticket, Never>
+    }
+
+    fileprivate typealias Queue = StepQueue<Waiter>
+
+    private struct State: Sendable {
+        var queue: Queue
+        var hasTimer = false
+        /// The configuration names all accounts, so this stays small.
+        var bodyCounts: [String: Int] = [:]
+    }
+
+    private static let isInTurn = TaskLocal(wrappedValue: false)
+
+    private let gate: TenantGate
+    private let aliases: [String: String]
+    private let bodyCountMax: Int
+    private let probe: @Sendable () async -> Void
+    private let state: Mutex<State>
+
+    /// - Parameters:
+    ///   - gate: knows which accounts are active.
+    ///   - aliases: the number of each account, by which the gate knows its IAM users, by canonical id.
+    ///   - bodyCountMax: for each account.
+    ///   - probe: passes through every queue that steps fill.
+    package init(
+        _ gate: TenantGate, _ settings: GateSettings, aliases: [String: String], coreCount: Int, bodyCountMax: Int,
+        probe: @escaping @Sendable () async -> Void
+    ) {
+        (self.gate, self.aliases, self.bodyCountMax, self.probe) = (gate, aliases, bodyCountMax, probe)
+        state = Mutex(State(queue: Queue(limitMin: max(2, coreCount / 2), delayMilliseconds: settings.delayMilliseconds / 2)))
+    }
+
+    /// - Parameter account: its canonical id.
+    package func line(of account: String) -> Line { Line(turns: self, account: account) }
+
+    private func enter(_ caller: CheckedContinuation<Queue.Ticket, Never>, of account: String) {
+        let needsTimer = update { state, now in
+            state.queue.enter(Waiter(caller: caller), of: account, at: now)
+            guard !state.hasTimer else { return false }
+            state.hasTimer = state.queue.isBusy
+            return state.hasTimer
+        }
+        guard needsTimer else { return }
+        Task.detached { [self] in
+            while tick() { try? await Task.sleep(for: .milliseconds(5)) }
+        }
+    }
+
+    /// - Returns: whether another one is needed.
+    private func tick() -> Bool {
+        let (isBusy, probes) = update { state, now in
+            state.hasTimer = state.queue.isBusy
+            return state.hasTimer ? (true, state.queue.beginProbe(at: now)) : (false, false)
+        }
+        if probes {
+            Task { [self] in
+                await probe()
+                update { state, now in state.queue.endProbe(at: now) }
+            }
+        }
+        return isBusy
+    }
+
+    private func update<Value: Sendable>(_ body: (inout State, UInt64) -> Value) -> Value {
+        let now = NIODeadline.now().uptimeNanoseconds / 1_000_000
+        let (value, started) = state.withLock { state in (body(&state, now), state.queue.takeStarted()) }
+        for (waiter, ticket) in started { waiter.caller.resume(returning: ticket) }
+        return value
+    }
+}

@@ -1,0 +1,23 @@
+package import Authorization
+package import Fairness
+import MetadataState
+
+extension ObjectOperations {
+    package func line(of identity: S3Identity) -> AccountTurns.Line? { turns?.line(of: identity.owner.canonicalID) }
+
+    /// Runs a costly step in a turn of the caller's account (docs/internals/turns.md). The step must not wait for the client.
+    package func inTurn<Value>(
+        of identity: S3Identity, _ step: () async throws(S3Error) -> Value
+    ) async throws(S3Error) -> Value {
+        guard let line = line(of: identity) else { return try await step() }
+        return try await line.run { (hasWaited: Bool) async throws(S3Error) -> Value in
+            if hasWaited {
+                if Task.isCancelled {
+                    throw S3Error("RequestTimeout", .badRequest, "The client left while its request waited.")
+                }
+                try access.credentials.requireValid(identity)
+            }
+            return try await step()
+        }
+    }
+}

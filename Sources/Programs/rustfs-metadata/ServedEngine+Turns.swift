@@ -1,0 +1,36 @@
+import Authorization
+import Engines
+import Fairness
+import MetadataState
+import NIOCore
+import NIOPosix
+
+extension ServedEngine {
+    /// - Returns: nil if there is only one account.
+    func makeTurns(
+        between owners: [Owner], _ gate: TenantGate, _ settings: GateSettings, loops: MultiThreadedEventLoopGroup,
+        hashing: NIOThreadPool
+    ) -> AccountTurns? {
+        let aliases = Dictionary(owners.map { ($0.canonicalID, AccountID(of: $0).text) }) { first, _ in first }
+        guard aliases.count > 1 else { return nil }
+        // Three quarters of the bodies that a peer receives from one node at a time.
+        let bodyCountMax = leaderLink == nil ? Int.max : 768
+        let (reading, bodies) = (readThreads, outside.local)
+        return AccountTurns(gate, settings, aliases: aliases, coreCount: System.coreCount, bodyCountMax: bodyCountMax) {
+            // The pools stop before the event loops, which then take no more work.
+            for pool in [hashing, reading] where await pool.runBlocking({ true }) == nil { return }
+            let passes: [EventLoopFuture<Void>] = loops.makeIterator().map { whenDrained($0) }
+            for pass in passes { try? await pass.get() }
+            await bodies.passQueues()
+        }
+    }
+}
+
+/// An event loop looks at its sockets only when it has no task left, which shows in that a new task runs at once.
+private func whenDrained(_ loop: any EventLoop, roundCount: Int = 100) -> EventLoopFuture<Void> {
+    let asked = NIODeadline.now()
+    return loop.flatSubmit { () -> EventLoopFuture<Void> in
+        if roundCount == 0 || NIODeadline.now() - asked < .microseconds(100) { return loop.makeSucceededVoidFuture() }
+        return whenDrained(loop, roundCount: roundCount - 1)
+    }
+}
