@@ -26,11 +26,11 @@ from .tenant import HOST, Failed
 
 MEMORY_MIB_MAX, P99_MS_MAX, ENTRY_MS_MAX = 1024, 250, 50
 HEAVY_FACTOR = 4
-QUIET_SECONDS = 0.2
+QUIET_SECONDS = 0.1
 NOISY_ADDRESS = "127.0.0.2"
 ENTRY_TIMES = "rustfs_metadata_apply_entry_duration_seconds_bucket", "le"
 S3_REQUESTS = "rustfs_metadata_s3_requests_total", "operation"
-LINE = "{:<40} {:>6} {:>6} {:>7} {:>5} {:>7} {:>8} {:>8}  {:<16}  {}"
+LINE = "{:<40} {:>6} {:>6} {:>7} {:>5} {:>7} {:>8} {:>6} {:>8} {:>4}  {:<16}  {}"
 
 
 @dataclass
@@ -43,6 +43,7 @@ class Result:
     peak_mib: int = 0
     settled: bool = True
     entry_ms: float | None = None
+    seconds: float = 0
     problems: list[str] = field(default_factory=list)
 
     @property
@@ -50,8 +51,9 @@ class Result:
         return [sample.failure for sample in self.quiet + self.preparing + self.loaded if sample.failure]
 
     def __str__(self) -> str:
-        times = (shown(each) for each in (p99_ms(self.loaded), p99_ms(self.quiet), self.entry_ms))
-        counts = self.tally.sent, self.tally.served, self.tally.refused
+        own_ms = max((1000 * sample.overslept for sample in self.loaded), default=None)
+        times = (shown(each) for each in (p99_ms(self.loaded), p99_ms(self.quiet), own_ms, self.entry_ms, self.seconds))
+        counts = self.tally.begun, self.tally.served, self.tally.refused
         slowest = max(self.loaded).call if self.loaded else "-"
         remarks = self.problems + ([] if self.settled else ["the nodes stayed busy"])
         return LINE.format(self.name, *counts, self.peak_mib, *times, slowest, "; ".join(remarks)).rstrip()
@@ -66,11 +68,12 @@ def p99_ms(samples: list[Sample]) -> float | None:
 
 
 def run_row(row: Row, account: str, nodes: Nodes, modest: Modest, options: argparse.Namespace) -> Result:
-    result, targets = Result(row.name), nodes.leader_and_follower()
-    tenant = Noisy(account, targets[0], nodes.stock, nodes.provider)
+    result, start = Result(row.name), time.monotonic()
     interface, _, call = row.call.partition(":")
     stage = "preparing"
     try:
+        targets = nodes.leader_and_follower()
+        tenant = Noisy(account, targets[0], nodes.stock, nodes.provider)
         if options.figures:
             with modest.working(result.quiet):
                 time.sleep(QUIET_SECONDS)
@@ -94,6 +97,9 @@ def run_row(row: Row, account: str, nodes: Nodes, modest: Modest, options: argpa
             result.entry_ms = 1000 * min(float(bound) for bound, count in added.items() if count >= added["+Inf"])
     except Failed as error:
         result.problems.append(f"{stage}: {error}")
+    except Exception as error:
+        result.problems.append(f"{stage}: {error!r}")
+    result.seconds = time.monotonic() - start
     result.peak_mib = nodes.take_peak_mib()
     result.problems += nodes.deaths()
     if result.peak_mib > MEMORY_MIB_MAX:
@@ -168,7 +174,7 @@ def main() -> int:
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     directory, results = pathlib.Path(tempfile.mkdtemp(prefix="chaos-neighbours-")), []
-    print(LINE.format("row", "sent", "served", "refused", "MiB", "p99 ms", "quiet ms", "entry ms", "slowest", "").rstrip())
+    print(LINE.format("row", "begun", "served", "refused", "MiB", "p99 ms", "quiet ms", "own ms", "entry ms", "s", "slowest", "").rstrip())
     with contextlib.closing(run(rows, directory, options)) as running:
         for result in running:
             print(result, flush=True)

@@ -17,6 +17,8 @@ from .tenant import HOST, Http, Ports, Rpc
 Script = Sequence[Http] | Sequence[Rpc]
 PAUSE_SECONDS = 0.1
 SIP_BYTES = 8192
+# By default, the clients' unsent uploads would use up the kernel's TCP memory, which the nodes need too.
+SEND_BUFFER_BYTES = 128 << 10
 # As many as the server allows on a connection.
 STREAMS = 100
 CLIENTS_PER_GRPC_CONNECTION = 16
@@ -34,7 +36,7 @@ class Manner(enum.Enum):
 
 @dataclass
 class Tally:
-    sent: int = 0
+    begun: int = 0
     # These two count only answers whose beginning was read.
     served: int = 0
     refused: int = 0
@@ -61,11 +63,11 @@ class HttpConnection(Connection):
         for count, script in enumerate(self.scripts):
             for request in script:
                 await self.write(request.head)
+                self.tally.begun += 1
                 if self.manner is Manner.WITHHOLDS_LAST_BYTE and request.body:
                     await self.write(memoryview(request.body)[:-1])
                     await asyncio.Future()
                 await self.write(request.body)
-                self.tally.sent += 1
                 if self.manner in (Manner.PROMPT, Manner.READS_SLOWLY):
                     await self.read_answer(request)
             # A few pipelined answers fill the kernel's buffers, so that the node has to hold the rest.
@@ -151,6 +153,7 @@ class GrpcConnection(Connection):
         headers = [(":method", "POST"), (":scheme", "http"), (":path", request.path), (":authority", HOST)]
         headers += [("content-type", "application/grpc"), ("te", "trailers"), *request.headers]
         self.frame(HEADERS, END_HEADERS, number, b"".join(b"\0" + hpack_text(name) + hpack_text(value) for name, value in headers))
+        self.tally.begun += 1
         body = memoryview(request.body)
         self.streams[number] = Stream(body[:-1] if self.manner is Manner.WITHHOLDS_LAST_BYTE else body, self.stream_window, script[1:])
 
@@ -162,7 +165,6 @@ class GrpcConnection(Connection):
                 self.window -= count
                 ends = not stream.unsent and self.manner is not Manner.WITHHOLDS_LAST_BYTE
                 self.frame(DATA, END_STREAM if ends else 0, number, piece)
-                self.tally.sent += ends
 
     def take(self, kind: int, flags: int, number: int, payload: bytearray) -> None:
         stream = self.streams.get(number)
@@ -203,6 +205,7 @@ def flood(scripts: Sequence[Script], nodes: Sequence[Ports], source: str, client
                 link.setblocking(False)
                 link.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                 link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                link.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
                 if isinstance(first, Http) and manner is not Manner.PROMPT:
                     link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, SIP_BYTES)
                     # With loopback's 64 KiB segments, the kernel would buffer megabytes on the node's behalf.
@@ -215,7 +218,10 @@ def flood(scripts: Sequence[Script], nodes: Sequence[Ports], source: str, client
     async def run() -> None:
         count = clients if isinstance(first, Http) else max(1, clients // CLIENTS_PER_GRPC_CONNECTION)
         kinds = itertools.islice(itertools.cycle(itertools.product(Manner, nodes)), count)
-        crashed, _ = await asyncio.wait([asyncio.create_task(client(*kind)) for kind in kinds], timeout=seconds)
+        tasks = [asyncio.create_task(client(*kind)) for kind in kinds]
+        # The time that the clients take to open their sockets is no part of the load.
+        await asyncio.sleep(0)
+        crashed, _ = await asyncio.wait(tasks, timeout=seconds)
         for task in crashed:
             task.result()
 

@@ -23,10 +23,14 @@ POLICY = '{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"*","Re
 class Sample(NamedTuple):
     seconds: float
     call: str
-    failure: str | None
+    failure: str
+    # The part of `seconds` that passed before this process woke up to send it.
+    overslept: float
 
 
 def work(pipe: Connection, nodes: list[Ports]) -> None:
+    # Like each node, so that a kernel which schedules by session does not group it with the load generator.
+    os.setsid()
     owner = Tenant(NAME, nodes[0])
     bucket, small, large = owner.bucket, os.urandom(4096), os.urandom(300_000)
     owner.send(owner.iam("CreateUser", UserName="app"))
@@ -44,17 +48,19 @@ def work(pipe: Connection, nodes: list[Ports]) -> None:
         "IAM change": lambda: user.iam("TagUser", UserName="app", **{"Tags.member.1.Key": "at", "Tags.member.1.Value": time.time()}),
         "console": lambda: user.console("GET", "api/buckets"),
     }
-    user.send_all(build() for build in calls.values())
+    # This also connects the gRPC channels, whose setup would count towards the first row.
+    for each in nodes:
+        Tenant(NAME, each).send_all(build() for build in calls.values())
 
-    def ask(name: str, node: int, due: float) -> Sample:
-        failure = None
+    def ask(name: str, node: int, due: float, overslept: float) -> Sample:
+        failure = ""
         try:
             if (left := due + PATIENCE_SECONDS - time.monotonic()) <= 0:
                 raise Failed("timed out behind earlier requests")
             Tenant(NAME, nodes[node], left).send(calls[name]())
         except Failed as error:
             failure = f"{name} on node {node + 1}: {error}"
-        return Sample(time.monotonic() - due, name, failure)
+        return Sample(time.monotonic() - due, name, failure, overslept)
 
     turns = itertools.cycle((name, (shift + place) % len(nodes)) for shift in range(len(nodes)) for place, name in enumerate(calls))
     pipe.send("ready")
@@ -63,7 +69,7 @@ def work(pipe: Connection, nodes: list[Ports]) -> None:
             # Latency counts from when a request was due, so a stall shows in every request that it holds up.
             due, asked = time.monotonic(), []
             while not pipe.poll(max(0, due - time.monotonic())):
-                asked.append(pool.submit(ask, *next(turns), due))
+                asked.append(pool.submit(ask, *next(turns), due, time.monotonic() - due))
                 due += 1 / REQUESTS_PER_SECOND
             pipe.recv()
             pipe.send([future.result() for future in asked])
@@ -85,7 +91,7 @@ class Modest:
         self.pipe.send("start")
         try:
             yield
-        except Failed:
+        except Exception:
             samples += self._stop()
             raise
         samples += self._stop()

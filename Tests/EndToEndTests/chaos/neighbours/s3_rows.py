@@ -162,6 +162,8 @@ add(
     lambda t: t.stock.s3("GET", f"/{stock.parted(t.stock)}/0?attributes", headers={"x-amz-object-attributes": "ObjectParts,ETag,Checksum"}),
 )
 add("s3:PutObject", lambda t: t.s3("PUT", f"/{t.bucket}/{key(0)}", LARGE, HEADERS), heavy=True)
+# Hundreds of the large uploads do not finish within a row, so these cover what finishing costs.
+add("s3:PutObject+files", lambda t: t.s3("PUT", f"/{t.bucket}/{key(0)}", LARGE[:140_000], HEADERS), heavy=True)
 add("s3:PutObject+inline", lambda t: t.s3("PUT", f"{configured(t)}/{key(0)}", INLINE[:130_000], HEADERS), heavy=True)
 add("s3:PutObject+users", lambda t: [[stock.user(t, f"u{n}", n).s3("PUT", f"/{t.bucket}/{n}", INLINE)] for n in range(100)], heavy=True)
 add("s3:CreateMultipartUpload", lambda t: t.s3("POST", f"/{t.bucket}/{key(0)}?uploads", headers=HEADERS))
