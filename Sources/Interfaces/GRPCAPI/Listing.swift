@@ -44,7 +44,10 @@ extension MetadataService {
                             return 0
                         }
                         remaining -= UInt64(page.objects.count + page.commonPrefixes.count)
-                        do throws(GRPCStatus) { try await write(page, listedBy: request, to: writer) } catch {
+                        do throws(GRPCStatus) {
+                            try await write(page, listedBy: request, to: writer)
+                            if remaining > 0, page.nextStartAfter != nil { try await CallTurn.take() }
+                        } catch {
                             failure = error
                             return 0
                         }
@@ -73,6 +76,7 @@ extension MetadataService {
                 message.commonPrefixes = earlier.map { String(decoding: $0, as: UTF8.self) }
                 try await writer.write(message)
                 (message, byteCount) = (RPCListObjectsResponse(), 0)
+                try await CallTurn.take()
             }
             var entry = RPCListObjectsResponse.Entry()
             (entry.key, entry.etag) = (object.key.description, object.etag.unquoted)
@@ -113,7 +117,10 @@ extension MetadataService {
                 return try await request.answering { () async throws(EngineError) in
                     try await engine.listAllVersions(wanted) { page in
                         remaining -= UInt64(page.versions.count + page.commonPrefixes.count)
-                        do throws(GRPCStatus) { try await writer.write(RPCListObjectVersionsResponse(page)) } catch {
+                        do throws(GRPCStatus) {
+                            try await writer.write(RPCListObjectVersionsResponse(page))
+                            if remaining > 0, page.next != nil { try await CallTurn.take() }
+                        } catch {
                             failure = error
                             return 0
                         }

@@ -53,25 +53,8 @@ extension MetadataService {
                     ).asOf(message.hasAsOf ? message.asOf : nil)
                 },
                 later: { request throws(S3Error) in
-                    let request = try await objects.lookingBack(request)
-                    if message.withoutBody {
-                        return try RPCGetObjectResponse(
-                            try shown(try await objects.objectInfo(request), to: request), nil, request)
-                    }
-                    return try await objects.retryingLookup(request) { request throws(S3Error) in
-                        let (info, body) = try await open(request)
-                        var bytes = body.inlineBytes
-                        if bytes == nil, info.size <= UInt64(VersionBody.inlineByteCountMax) {
-                            bytes = try await request.answering { () async throws(EngineError) in
-                                var bytes = ByteBuffer()
-                                while UInt64(bytes.readableBytes) < info.size {
-                                    bytes.writeImmutableBuffer(
-                                        try await body.next(in: 0..<info.size, at: UInt64(bytes.readableBytes)))
-                                }
-                                return bytes
-                            }
-                        }
-                        return try RPCGetObjectResponse(info, bytes, request)
+                    try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> RPCGetObjectResponse in
+                        try await read(request, withoutBody: message.withoutBody)
                     }
                 },
                 atHand: { request throws(S3Error) in
@@ -89,6 +72,29 @@ extension MetadataService {
                     try access.check(info, for: request)
                     return .now(try RPCGetObjectResponse(try shown(info, to: request), bytes, request))
                 }))
+    }
+
+    private func read(_ request: ClientRequest, withoutBody: Bool) async throws(S3Error) -> RPCGetObjectResponse {
+        let request = try await objects.lookingBack(request)
+        if withoutBody {
+            return try RPCGetObjectResponse(
+                try shown(try await objects.objectInfo(request), to: request), nil, request)
+        }
+        return try await objects.retryingLookup(request) { request throws(S3Error) in
+            let (info, body) = try await open(request)
+            var bytes = body.inlineBytes
+            if bytes == nil, info.size <= UInt64(VersionBody.inlineByteCountMax) {
+                bytes = try await request.answering { () async throws(EngineError) in
+                    var bytes = ByteBuffer()
+                    while UInt64(bytes.readableBytes) < info.size {
+                        bytes.writeImmutableBuffer(
+                            try await body.next(in: 0..<info.size, at: UInt64(bytes.readableBytes)))
+                    }
+                    return bytes
+                }
+            }
+            return try RPCGetObjectResponse(info, bytes, request)
+        }
     }
 
     /// The version that the request names, if the caller may read it.

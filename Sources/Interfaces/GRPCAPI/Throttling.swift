@@ -23,12 +23,13 @@ extension MetadataService {
         }
     }
 
-    /// Like `permitted`, for a call that streams its response.
+    /// Like `permitted`, for a call that streams its response. `body` begins with a `CallTurn`.
     func permittedInTurn<Value>(
         _ request: ClientRequest, _ context: GRPCContext, _ body: (ClientRequest) async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
         try await authority.inTurn(of: request.tenant, on: context.peer.eventLoop) { () async throws(S3Error) -> Value in
-            try await permitted(request, body)
+            try await CallTurn.takeInOperation()
+            return try await permitted(request, body)
         }
     }
 }

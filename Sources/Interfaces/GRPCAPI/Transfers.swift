@@ -70,6 +70,7 @@ extension MetadataService {
         while piece.readableBytes > 0 {
             try await writer.write(.with { $0.data = Data(piece) })
             offset += UInt64(piece.readableBytes)
+            if offset < download.range.upperBound { try await CallTurn.take() }
             do throws(EngineError) {
                 piece = try await download.body.next(in: download.range, at: offset, maxByteCount: Self.pieceByteCountMax)
             } catch { throw GRPCStatus(S3Error(error)) }

@@ -198,7 +198,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
             tlsVersion: TLSProtocolVersion(of: context?.pipeline),
             // Its number and names, between the brackets and behind the type's name.
             certificate: certificate.map { String("\($0)".drop { $0 != ";" }.dropFirst().dropLast()) },
-            eventLoop: loop.eventLoop)
+            server: server)
         self.peer = peer
         return peer
     }

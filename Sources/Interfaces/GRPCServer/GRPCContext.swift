@@ -22,15 +22,23 @@ package final class GRPCPeer: Sendable {
     package let certificate: String?
     /// The loop of the connection, on which its handlers run.
     package let eventLoop: any EventLoop
+    private let server: GRPCServerPart
 
     init(
         remoteAddress: SocketAddress?, isSecure: Bool, tlsVersion: TLSProtocolVersion?, certificate: String?,
-        eventLoop: any EventLoop
+        server: GRPCServerPart
     ) {
         self.remoteAddress = remoteAddress
         self.isSecure = isSecure
         self.tlsVersion = tlsVersion
         self.certificate = certificate
-        self.eventLoop = eventLoop
+        self.server = server
+        eventLoop = server.loop.eventLoop
+    }
+
+    /// For long work on the event loop. Unlike `Task.yield`, it lets the loop read its sockets every few milliseconds.
+    package func makeWay() async {
+        guard eventLoop.inEventLoop else { return }
+        _ = await withCheckedContinuation { (caller: GRPCStream.Writer) in server.resume(caller) }
     }
 }

@@ -49,7 +49,11 @@ package struct GRPCMethod: Sendable {
         case stream(@Sendable (GRPCContext, GRPCStream) async throws -> Void)
     }
 
-    let handler: Handler
+    package typealias Answer = @Sendable () async throws -> GRPCEncodedMessage
+
+    private(set) var handler: Handler
+    /// A unary call whose message has this size is costly.
+    private(set) var costlyByteCount = 16 << 10
     /// Nil: only the length of its requests is bounded.
     fileprivate(set) var shape: GRPCMessageShape?
     fileprivate(set) var onFailure: (@Sendable (GRPCStatus, GRPCContext) -> Void)?
@@ -65,6 +69,26 @@ package struct GRPCMethod: Sendable {
     package func reserving(_ byteCount: Int, ifField path: [UInt64] = []) -> GRPCMethod {
         var method = self
         method.answerByteCount = { $0.mayHaveField(at: path[...]) ? byteCount : 0 }
+        return method
+    }
+
+    /// The same unary method, whose calls are costly however short their messages are.
+    package var costly: GRPCMethod {
+        var method = self
+        method.costlyByteCount = 0
+        return method
+    }
+
+    /// The same method, whose costly unary calls are decoded, handled and encoded inside `wrap`.
+    package func wrappingCostlyCalls(
+        _ wrap: @escaping @Sendable (GRPCContext, Answer) async throws -> GRPCEncodedMessage
+    ) -> GRPCMethod {
+        guard case .unary(let reply) = handler else { return self }
+        var method = self
+        method.handler = .unary { [costlyByteCount] bytes, context in
+            guard bytes.readableBytes >= costlyByteCount else { return reply(bytes, context) }
+            return .later { try await wrap(context) { try await reply(bytes, context).response() } }
+        }
         return method
     }
 

@@ -26,6 +26,20 @@ package struct GRPCReplyPromise<Response: Sendable>: Sendable {
 }
 
 extension GRPCReply {
+    /// For a task on the connection's event loop.
+    func response() async throws -> Response {
+        switch self {
+        case .now(let response): return response
+        case .failed(let status): throw status
+        case .later(let produce): return try await produce()
+        case .promised(let promise):
+            let reply: @Sendable () -> GRPCReply<Response> = await withCheckedContinuation { caller in
+                promise(GRPCReplyPromise { caller.resume(returning: $0) })
+            }
+            return try await reply().response()
+        }
+    }
+
     func map<Other: Sendable>(
         _ transform: @escaping @Sendable (Response) throws(GRPCStatus) -> Other
     ) -> GRPCReply<Other> {

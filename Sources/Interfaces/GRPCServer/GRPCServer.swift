@@ -80,7 +80,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
             mode: .server, frameDelegate: connection, connectionConfiguration: settings, streamConfiguration: streams)
     }
 
-    /// Lets the writer of a stream go on.
+    /// Lets the writer of a stream, or other long work, go on.
     ///
     /// An event loop runs its tasks as long as there are any, and the writer for a fast client always makes another. So now and then all
     /// writers pause, and the loop looks at its sockets.
@@ -91,11 +91,14 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         }
         pausedWriters.append(writer)
         guard pausedWriters.count == 1 else { return }
-        loop.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(200)) {
-            let writers = self.pausedWriters
-            self.pausedWriters = []
-            self.lastPause = .now()
-            for writer in writers { writer.resume(returning: .success(())) }
+        // The first timer may be due before the tasks that are already queued have run.
+        loop.eventLoop.scheduleTask(in: .microseconds(50)) {
+            _ = self.loop.eventLoop.scheduleTask(in: .microseconds(150)) { self.endPause() }
         }
+    }
+
+    private func endPause() {
+        lastPause = .now()
+        for writer in exchange(&pausedWriters, with: []) { writer.resume(returning: .success(())) }
     }
 }

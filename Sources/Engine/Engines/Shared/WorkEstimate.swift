@@ -43,6 +43,8 @@ struct WorkEstimate {
             return max(least, declared * Int(count) / Int(LeaseLimits.objectCountMax))
         case .completeMultipartUpload(let request): return hasFewParts(request.upload.uploadID) ? least : worst
         case .abortMultipartUpload(let upload): return hasFewParts(upload.uploadID) ? least : worst
+        // Every node also has to load all of the bucket's documents again.
+        case .setBucketDocument: return Self.singleMicrosecondsMax
         default: return worst
         }
     }

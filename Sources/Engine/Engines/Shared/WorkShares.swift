@@ -16,8 +16,8 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
             (self.account, self.caller, self.microseconds, self.byteCount) = (account, caller, microseconds, byteCount)
         }
 
-        /// About a megabyte, or fifty changes.
-        var isLarge: Bool { microseconds >= 3500 }
+        /// About fifty changes, a megabyte of results, or much for the log to carry.
+        var isLarge: Bool { microseconds >= 3500 || byteCount >= 64 << 10 }
 
         /// For large work while other accounts use the node: less of it is in flight, and a backlog leaves gaps.
         package var besideNeighbours: Claim {
