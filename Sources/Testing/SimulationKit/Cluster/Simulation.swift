@@ -132,6 +132,7 @@ package final class Simulation {
         if settings.hasCoordination {
             coordinationTurn()
             partsTurn()
+            tenantsTurn()
         }
         if settings.hasOutside { try resume(outsideTurn) }
         if settings.oldVersion != nil { scheduleUpgrade() }

@@ -96,7 +96,7 @@ extension Simulation {
     }
 
     /// The check of each node's state at the end of the run weighs every counted quota again.
-    private func census(on node: SimulatedNode) throws(MetadataReadError) -> CountMetadata? {
+    func census(on node: SimulatedNode) throws(MetadataReadError) -> CountMetadata? {
         let snapshot = node.reader.reader
         do throws(MetadataStoreFailure) {
             guard var census = try MetadataCensus.all(in: snapshot, counted: false).first else { return nil }

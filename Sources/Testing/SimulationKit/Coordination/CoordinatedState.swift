@@ -20,6 +20,8 @@ struct CoordinatedState {
     /// The current objects, by bucket + "/" + key.
     var objects: [String: VersionRecord] = [:]
     var leases: [UInt64] = []
+    /// For each lease of a user, whether that user still exists.
+    var hasUser: [UInt64: Bool] = [:]
     var referenced: Set<UInt64> = []
     var released: [ReleasedBody] = []
     /// Nil below `ClusterVersion.coordination`.
@@ -31,7 +33,11 @@ struct CoordinatedState {
 extension CoordinatedState {
     init(_ reader: SimulatedReader) throws(MetadataReadError) {
         coordination = try reader.coordination()
-        leases = try reader.leases(after: 0, countMax: .max).map(\.id)
+        for (id, lease) in try reader.leases(after: 0, countMax: .max) {
+            leases.append(id)
+            if lease.user.isEmpty { continue }
+            hasUser[id] = try reader.record(KeySchema.access(lease.user), in: KeySchema.system, AccessRecord.decode) != nil
+        }
         for name in Self.names {
             guard let record = try reader.bucket(named: name) else { continue }
             let bucket = try ControlledState.read(name, record, reader)

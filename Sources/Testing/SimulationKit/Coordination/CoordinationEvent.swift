@@ -14,4 +14,8 @@ package enum CoordinationEvent: String, Sendable, CaseIterable {
     case tidied = "steps of part tasks"
     case replayed = "replies replayed"
     case lateAttempt = "late attempts refused"
+    case overAllowance = "writes over an allowance"
+    case orphaned = "leases of deleted users ended"
+    case outdatedAccess = "outdated decisions refused"
+    case foreignAccessChange = "decisions kept after another account's change"
 }

@@ -94,7 +94,10 @@ extension Simulation {
         after(coordination.random.chance(1, in: 6) ? 0...5 : 50...400) { [self] in
             if coordination.attempts[token] != nil { attempt(RequestAttempt(token, number: request.number + 1), payload, then) }
         }
-        let charged = RequestAttempt(token, number: request.number, account: node.version >= .tenants ? "tenant" : nil)
+        let user = "user \(token.low % 3)"
+        let charged =
+            node.version < .tenants
+            ? request : RequestAttempt(token, number: request.number, account: CoordinatedState.owner.canonicalID, user: user)
         serve(charged, payload, on: node) { [self] reply in
             guard coordination.attempts[token] == request.number else { return }
             coordination.attempts[token] = nil
@@ -141,6 +144,7 @@ extension Simulation {
         let (oracle, deadline) = (coordination.oracle, now + Self.drainMicroseconds)
         while let lease = oracle.state.leases.first {
             try tally.ensure(.deadLeasesEnd, now < deadline, "lease \(lease) outlives its holder by 30 s")
+            try resume(deleteUsers)
             if let leader = leader() {
                 let others = healthyMembers.filter { $0 !== leader && newestConfiguration?.hasVoter($0.id) == true }
                 if let next = others.randomElement(using: &coordination.random) {

@@ -8,7 +8,7 @@ import ReplicaCore
 /// descriptions, each of which goes with one size.
 extension Simulation {
     private static let partedBucket = "parted"
-    private static let partedOwner = Owner(canonicalID: "uploader", displayName: "")
+    static let partedOwner = Owner(canonicalID: "uploader", displayName: "")
     private static let partedKeys = ["0", "1"]
     private static let partsPerBatch = 11
 

@@ -12,6 +12,7 @@ final class CoordinationOracle {
     private(set) var undelivered: [UInt64: UInt64] = [:]
     private let tally: InvariantTally
     private var restore: (time: UInt64, revision: UInt64) = (0, 0)
+    private var tenants = TenantsOracle()
     private var highestRevision: UInt64 = 0
     /// By lease.
     private var promisedUntil: [UInt64: UInt64] = [:]
@@ -62,6 +63,7 @@ final class CoordinationOracle {
     func restored(_ reference: ReferenceReplica) throws(InvariantViolation) {
         _ = try advance(to: reference)
         restore = (now, highestRevision)
+        tenants.hasRestored = true
         (promisedUntil, expiredAt, undelivered) = ([:], [:], [:])
     }
 
@@ -76,6 +78,7 @@ final class CoordinationOracle {
         } else if let request = operation.cause?.request {
             try settle(request.token, "takes effect at \(entry.index)")
         }
+        if let event = try tenants.applied(change, results[0], at: entry.index.rawValue, tally) { count(event) }
         let before = try advance(to: reference)
         guard state.coordination != nil else { return }
         try checkLeases(before, change, at: entry.index)
@@ -103,6 +106,9 @@ final class CoordinationOracle {
             if before.objects.values.count(where: { $0.lease == lease }) > 1 { count(.endedWithObjects) }
             if case .revokeLease(let request) = change, request.lease.id == lease {
                 count(.revoked)
+            } else if let hasUser = before.hasUser[lease] {
+                count(.orphaned)
+                try tally.ensure(.leasesLast, !hasUser, "lease \(lease) ends at \(index), although its user exists")
             } else {
                 count(.expired)
                 expiredAt[lease] = now

@@ -65,6 +65,8 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case planIsReached = 62
     case tokensLimitJoining = 63
     case readableContentStays = 64
+    case countersMatchRecount = 65
+    case tenantsStayApart = 66
 
     package var title: String {
         switch self {
@@ -136,6 +138,8 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .planIsReached: "with one dead voter and a healthy spare, the plan is reached"
         case .tokensLimitJoining: "a disk joins once, and only as a valid token allows; a reader never votes"
         case .readableContentStays: "neither a rename nor lifecycle gives up readable content for a lost body"
+        case .countersMatchRecount: "the counters of each account and user equal a recount of their records"
+        case .tenantsStayApart: "no allowance refuses a removal, and only its own scope outdates an access decision"
         }
     }
 }
