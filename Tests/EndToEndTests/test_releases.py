@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from releases import ARCHIVES, KINDS, Archived, has_controls
 from releases.contents import changes, describe
-from releases.controls import admin, describe_controls, describe_sites, put
+from releases.controls import admin, describe_controls, describe_sites, page, put
 from support import backups
 from support.admin import rustfs_admin
 from support.clients import error_of, make_client
@@ -45,12 +45,31 @@ def assert_kept(recorded, found, place="contents"):
         assert found == recorded, place
 
 
+def assert_allowance_works(node):
+    """The archived quota knew no allowance."""
+    def quota():
+        return page(node, "/quotas")["quotas"][0]
+
+    wait_until(lambda: quota().get("counting") is False, 60, quota)
+    found, s3 = quota(), make_client(node)
+    used = found["used_metadata_bytes"]
+    assert 32 << 10 < used < 64 << 10 and "max_metadata_bytes" not in found
+    assert found["allowance_bytes"] == (8 << 20) + 2 * found["max_bytes"] + 2 * used
+    admin(node, "quota", "set", "--bucket", "far", "--metadata", str(used + 1))
+    put(s3, "far", "fills", 1)
+    assert error_of(lambda: put(s3, "far", "beyond", 1))[1] == "QuotaExceeded"
+    s3.delete_object(Bucket="far", Key="fills")
+    admin(node, "quota", "set", "--bucket", "far", "--metadata", "default")
+    assert quota() == found
+
+
 def assert_controls_work(cluster, recorded):
     if "controls" not in recorded:
         return
     node = cluster.nodes[0]
     s3 = make_client(node)
     assert_kept(recorded["controls"], describe_controls(node), "controls")
+    assert_allowance_works(node)
     for version in s3.list_object_versions(Bucket="locked")["Versions"]:
         assert error_of(functools.partial(s3.delete_object, Bucket="locked", Key=version["Key"], VersionId=version["VersionId"]))[0] == 403
     Store(node.grpc_address).RevokeLease(lease=recorded["controls"]["leases"][0]["id"])

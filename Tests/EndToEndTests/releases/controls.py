@@ -113,8 +113,7 @@ def describe_controls(node: Node) -> Any:
     s3 = make_client(node)
     found: dict[str, Any] = {call: answer(getattr(s3, call), Bucket=bucket) for bucket, call in SETTINGS.items()}
     found["customer key"] = answer(s3.get_object, Bucket="sealed", Key="customer key", **CUSTOMER_KEY)
-    fields = ("scope", "name", "max_bytes", "max_objects", "used_bytes", "used_objects")
-    found["quotas"] = {"quotas": [{name: quota[name] for name in fields if name in quota} for quota in page(node, "/quotas")["quotas"]]}
+    found["quotas"] = page(node, "/quotas")
     found["leases"] = [page(node, f"/leases/{lease['id']}") | {"remaining_ms": None} for lease in page(node, "/leases")["leases"]]
     found["released"] = [[body.id, body.key] for body in Store(node.grpc_address).ListReleasedBodies(bucket="leased").bodies]
     return json.loads(json.dumps(found, default=str))
