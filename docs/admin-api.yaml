@@ -953,7 +953,7 @@ components:
         max_metadata_bytes: { type: integer, minimum: 0, description: "The allowance, if an operator has chosen one." }
         allowance_bytes: { type: integer, minimum: 0, description: "The allowance in force, from cluster version 14 on. It limits each of the next two." }
         used_metadata_bytes: { type: integer, minimum: 0 }
-        used_request_bytes: { type: integer, minimum: 0, description: "The records of an account's request ids." }
+        used_request_bytes: { type: integer, minimum: 0, description: "The lasting records of an account's request ids." }
         counting: { type: boolean, description: "The metadata from before the allowance is not included yet." }
     QuotaChange:
       type: object
@@ -1496,6 +1496,18 @@ components:
         outside: { $ref: "#/components/schemas/Outside" }
         coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
+        accounts_near_limit:
+          type: array
+          description: Up to 100 limits of accounts that are at least 90% used.
+          items:
+            type: object
+            required: [account, resource, used, limit]
+            properties:
+              account: { type: string }
+              resource: { type: string, enum: [buckets, iam_bytes, leases, recent_request_bytes, lasting_request_bytes] }
+              used: { type: integer, minimum: 0 }
+              limit: { type: integer, minimum: 0 }
+        waiting_for_memory: { type: integer, minimum: 0, description: Requests that wait in line for memory on this node. }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }

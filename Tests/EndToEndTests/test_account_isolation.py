@@ -70,5 +70,4 @@ def test_an_account_fills_only_its_own_share_of_the_iam_store(own_server):
         before = used()
         assert rustfs_admin(*command, "--account", CANONICAL_IDS["alice"], node=server).code == 0
         assert used() > before
-    account = iam.get_user(UserName="ann")["User"]["Arn"].split(":")[4]
-    assert f'iam_used_bytes{{account="{account}"}} {used()}' in server.admin("/metrics")[1]
+    assert f'account_used{{account="alice",resource="iam_bytes"}} {used()}' in server.admin("/metrics")[1]

@@ -121,6 +121,11 @@ def test_an_allowance_bounds_metadata_and_request_records(node):
     commit("first")
     assert failure(lambda: commit("second"))[:2] == ("RESOURCE_EXHAUSTED", "QuotaExceeded")
     commit("first")
+    store.metadata[1:] = [("x-rustfs-request-id", "deletion")]
+    store.DeleteObject(bucket="heavy", key="k", version_id=versions[1])
+    store.metadata[1:] = [("x-rustfs-request-id", "retried deletion"), ("x-rustfs-attempt", "1")]
+    store.DeleteObject(bucket="heavy", key="absent")
+    assert f'account_used{{account="{shown()["name"]}",resource="buckets"}} {len(s3.list_buckets()["Buckets"])}' in node.admin("/metrics")[1]
     assert f'quota_used_request_bytes{{name="{shown()["name"]}",scope="account"}} {shown()["used_request_bytes"]}' in node.admin("/metrics")[1]
     assert "allowance_bytes" not in quota(node, "clear", "--account", owner)
     commit("second")
@@ -171,7 +176,11 @@ def test_concurrent_uploads_through_three_nodes_fill_a_quota_exactly(own_cluster
     cluster.wait_until_equal()
     near = wait_until(lambda: ask(follower, "GET", "/metadata/status")[1].get("quotas_near_limit"), 20, "quotas in the status")
     assert [each["name"] for each in near] == ["small"]
-    wanted = ("Quota of bucket small: 93% used", "Lifecycle is paused")
+    quota(follower, "set", "--account", clients[0].list_buckets()["Owner"]["ID"], "--metadata", "100")
+    store = Store(follower.grpc_address)
+    store.metadata += [("x-rustfs-request-id", "retried"), ("x-rustfs-attempt", "1")]
+    store.DeleteObject(bucket="small", key="absent")
+    wanted = ("Quota of bucket small: 93% used", "Lifecycle is paused", ": lasting_request_bytes ")
     wait_until(lambda: all(text in rustfs_admin("metadata", "status", node=follower).out for text in wanted), 20, wanted)
 
 

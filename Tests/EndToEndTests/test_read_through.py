@@ -9,6 +9,7 @@ import types
 
 import pytest
 
+from support.admin import ask
 from support.clients import error_of, make_client, raw
 from support.migration import PARTS, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
 from support.server import wait_for, write_configuration
@@ -38,6 +39,23 @@ def names(s3, bucket, operation="list_objects_v2", **options):
     for page in s3.get_paginator(operation).paginate(Bucket=bucket, **options):
         found += sorted([each["Key"] for each in page.get("Contents", [])] + [each["Prefix"] for each in page.get("CommonPrefixes", [])])
     return found
+
+
+def test_notes_offer_no_way_around_a_quota(switch, own_server):
+    s3 = switch("noted", [("there", b"old")])
+    own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
+    assert ask(own_server, "POST", "/quotas", {"account": s3.list_buckets()["Owner"]["ID"], "max_bytes": 10})[0] == 200
+    s3.delete_objects(Bucket="noted", Delete={"Objects": [{"Key": str(number)} for number in range(1000)]})
+    s3.put_object(Bucket="noted", Key="here")
+    for key in ("there", "absent", "here"):
+        s3.delete_object(Bucket="noted", Key=key)
+    assert names(s3, "noted") == []
+    s3 = without_source(own_server)
+    notes = s3.list_buckets(Prefix="rustfs-read-through-")["Buckets"][0]["Name"]
+    assert names(s3, notes)[1000:] == ["there"]
+    assert error_of(lambda: s3.put_object(Bucket=notes, Key="k", Body=bytes(100)))[1] == "QuotaExceeded"
+    assert error_of(lambda: s3.copy_object(Bucket=notes, Key="k", CopySource=f"{notes}/there"))[1] == "QuotaExceeded"
+    s3.delete_object(Bucket=notes, Key="there")
 
 
 def test_reads_come_from_the_source_by_our_rules(source, switch, own_server):

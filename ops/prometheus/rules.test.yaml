@@ -342,6 +342,44 @@ tests:
       - expr: count(ALERTS{alertname="MetadataQuotaNearlyFull", alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: "{}", value: 2}]
+  - name: an account nears a limit, requests wait for memory, and work on parts piles up
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_account_limit{job="rustfs-metadata", instance="a", account="alice", resource="leases"}', values: '100x80'}
+      - {series: 'rustfs_metadata_account_used{job="rustfs-metadata", instance="a", account="alice", resource="leases"}', values: '89x9 90x70'}
+      - {series: 'rustfs_metadata_client_memory_waiting_requests{job="rustfs-metadata", instance="a"}', values: '0x9 1x70'}
+      - {series: 'rustfs_metadata_part_tasks{job="rustfs-metadata", instance="a"}', values: '99x9 100x70'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: MetadataAccountNearLimit}
+      - eval_time: 15m
+        alertname: MetadataAccountNearLimit
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, account: alice, resource: leases, severity: warning}
+            exp_annotations:
+              summary: Account alice has used at least 90% of its leases
+              description: >-
+                Its requests for more fail once the limit is reached.
+                See docs/operations/quotas.md#an-account-is-near-a-limit
+      - {eval_time: 24m, alertname: MetadataClientMemoryShort}
+      - eval_time: 25m
+        alertname: MetadataClientMemoryShort
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
+            exp_annotations:
+              summary: Requests keep waiting for memory on a
+              description: >-
+                An account has used up its share. Look for slow clients, or raise s3.limits.max_buffer_bytes.
+                See docs/operations/tune.md
+      - {eval_time: 69m, alertname: MetadataPartTasksBehind}
+      - eval_time: 70m
+        alertname: MetadataPartTasksBehind
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, severity: warning}
+            exp_annotations:
+              summary: Background work on parts is behind
+              description: >-
+                The space of deleted objects is freed late. Check the leader's log and load.
+                See docs/operations/monitor.md#prometheus
   - name: a clock jumps
     interval: 1m
     input_series:

@@ -225,6 +225,43 @@ groups:
             Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
             See docs/operations/quotas.md#a-quota-is-nearly-full
 
+      - alert: MetadataAccountNearLimit
+        expr: >-
+          max by (job, account, resource) (
+            rustfs_metadata_account_used{job="rustfs-metadata"} >= 0.9 * rustfs_metadata_account_limit{job="rustfs-metadata"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Account {{ $labels.account }} has used at least 90% of its {{ $labels.resource }}"
+          description: >-
+            Its requests for more fail once the limit is reached.
+            See docs/operations/quotas.md#an-account-is-near-a-limit
+
+      - alert: MetadataClientMemoryShort
+        expr: >-
+          rustfs_metadata_client_memory_waiting_requests{job="rustfs-metadata"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests keep waiting for memory on {{ $labels.instance }}"
+          description: >-
+            An account has used up its share. Look for slow clients, or raise s3.limits.max_buffer_bytes.
+            See docs/operations/tune.md
+
+      - alert: MetadataPartTasksBehind
+        expr: >-
+          min by (job) (rustfs_metadata_part_tasks{job="rustfs-metadata"}) >= 100
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Background work on parts is behind"
+          description: >-
+            The space of deleted objects is freed late. Check the leader's log and load.
+            See docs/operations/monitor.md#prometheus
+
       - alert: MetadataLifecycleStalled
         expr: >-
           (max by (job) (rustfs_metadata_lifecycle_buckets_pending{job="rustfs-metadata"}) > 0

@@ -113,6 +113,7 @@ package struct AdminService: HTTPRequestHandler {
             var status = await cluster.clusterStatus()
             (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
             (status.coordination, status.outside) = (summary?.coordination, summary?.outside)
+            (status.accountsNearLimit, status.waitingForMemory) = (summary?.accountsNearLimit, summary?.waitingForMemory)
             status.snapshotExport = snapshots?.export
             status.restore = snapshots?.restore
             status.programVersion = version

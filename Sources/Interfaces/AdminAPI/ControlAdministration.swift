@@ -2,7 +2,7 @@ package import AdminDocuments
 
 package typealias ControlSummary = (
     lifecycle: LifecycleDocument, quotasNearLimit: [QuotaDocument], coordination: CoordinationDocument,
-    outside: OutsideDocument?
+    outside: OutsideDocument?, accountsNearLimit: [AccountUseDocument], waitingForMemory: Int
 )
 
 /// The settings of buckets, quotas, lifecycle, leases and released bodies, in all accounts.

@@ -185,6 +185,9 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     /// Without its buckets. Both are nil while the node's state cannot be read.
     package var lifecycle: LifecycleDocument?
     package var quotasNearLimit: [QuotaDocument]?
+    package var accountsNearLimit: [AccountUseDocument]?
+    /// Requests on this node.
+    package var waitingForMemory: Int?
     package var coordination: CoordinationDocument?
     package var outside: OutsideDocument?
     package var sites: [SiteDocument]?

@@ -10,7 +10,7 @@ package struct QuotaDocument: Codable, Sendable, Equatable {
     package var usedObjects: UInt64?
     /// The allowance that an operator has chosen, if any.
     package var maxMetadataBytes: UInt64?
-    /// The allowance in force. It applies to the metadata and, separately, to an account's request records.
+    /// The allowance in force. It applies to the metadata and, separately, to an account's lasting request records.
     package var allowanceBytes: UInt64?
     package var usedMetadataBytes: UInt64?
     package var usedRequestBytes: UInt64?

@@ -22,6 +22,7 @@ package final class HTTPBufferBudget: Sendable {
     final class Pool: Sendable {
         let byteCountMax: Int
         let heldByteCount = Atomic<Int>(0)
+        let waitingCount = Atomic<Int>(0)
         /// The configuration names all accounts, so this stays small.
         private let accounts = Mutex<[String: Count]>([:])
 
@@ -64,6 +65,9 @@ package final class HTTPBufferBudget: Sendable {
     }
 
     package func heldByteCount(for purpose: Purpose) -> Int { self[purpose].heldByteCount.load(ordering: .relaxed) }
+
+    /// Requests that wait in line for any pool.
+    package var waitingCount: Int { Purpose.allCases.reduce(0) { $0 + self[$1].waitingCount.load(ordering: .relaxed) } }
 
     /// Requests that were refused because their account had used up its calls or connections.
     package var refusalCount: Int { refusals.load(ordering: .relaxed) }

@@ -68,6 +68,7 @@ package final class MemoryShare: Sendable {
 
     /// - Parameter resume: is called once, on any thread: with true when the bytes are held, or with false after `withdraw`.
     package func take(_ byteCount: Int, for id: ObjectIdentifier, then resume: @escaping @Sendable (Bool) -> Void) {
+        pool.waitingCount.wrappingAdd(1, ordering: .relaxed)
         let isFirst = waiters.withLock { waiters in
             let isFirst = waiters == nil
             if isFirst { waiters = [] }
@@ -86,6 +87,7 @@ package final class MemoryShare: Sendable {
             guard let place = waiters?.firstIndex(where: { $0.id == id }) else { return nil }
             return waiters?.remove(at: place)
         }
+        if waiter != nil { pool.waitingCount.wrappingSubtract(1, ordering: .relaxed) }
         waiter?.resume(false)
     }
 
@@ -102,6 +104,7 @@ package final class MemoryShare: Sendable {
             if waiters?.isEmpty == true { waiters = nil }
             return (served, waiters != nil)
         }
+        pool.waitingCount.wrappingSubtract(served.count, ordering: .relaxed)
         for waiter in served { waiter.resume(true) }
         return hasMore
     }

@@ -135,12 +135,15 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             var summary = await settings.controls?.summary()
             // They may belong to other accounts, and the page does not show them.
             summary?.outside?.moves.buckets = []
+            let mayAdminister = allows(.administerCluster, to: viewer, in: request)
             let overview = Overview(
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
                 reservedBytes: settings.reservedByteCount, masterKeyMissing: authority.iam.isMasterKeyMissing,
                 bodiesHeld: settings.heldBodyCount(), throttledRequests: admin.throttledRequestCount, time: now,
                 history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle, outside: summary?.outside,
-                quotasNearLimit: allows(.administerCluster, to: viewer, in: request) ? summary?.quotasNearLimit : nil)
+                partTasks: summary?.coordination.partTasks, waitingForMemory: summary?.waitingForMemory,
+                quotasNearLimit: mayAdminister ? summary?.quotasNearLimit : nil,
+                accountsNearLimit: mayAdminister ? summary?.accountsNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
         case (.GET, "api/audit"):
             try await authorize(.administerCluster, request)
@@ -211,8 +214,11 @@ private struct Overview: Encodable {
     var history: [RequestHistory.Point]
     var lifecycle: LifecycleDocument?
     var outside: OutsideDocument?
-    /// Only for administrators, because it has figures of every account's buckets.
+    var partTasks: UInt64?
+    var waitingForMemory: Int?
+    /// Only for administrators, because these have figures of every account.
     var quotasNearLimit: [QuotaDocument]?
+    var accountsNearLimit: [AccountUseDocument]?
 }
 
 private struct Content: Codable {

@@ -330,7 +330,7 @@ extension Node {
         _ history: RequestHistory,
         _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
     ) throws -> (admin: HTTPServer, console: HTTPServer?) {
-        let controls = ControlRequests(backend, configuration)
+        let controls = ControlRequests(backend, configuration, budget: budget)
         server.metrics.registerCollector { await controls.samples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(

@@ -3,7 +3,7 @@ import {overview, session} from "./api.js";
 import {autopilotProblems, tenantProblems} from "./autopilot.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
-import {quotaProblems} from "./quotas.js";
+import {limitProblems, quotaProblems} from "./quotas.js";
 import {isInSilentSite, roleOf, seconds, siteGroups, siteProblems} from "./sites.js";
 import {storeProblems} from "./stores.js";
 import {bytes, card, code, counted, every, facts, h, note, number, row, time, update} from "./ui.js";
@@ -25,7 +25,7 @@ export async function cluster(_, signal) {
     const {sites, autopilot} = state.node.cluster ?? {};
     const found = [
       ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state),
-      ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit),
+      ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit), ...limitProblems(state),
     ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
     update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`));

@@ -48,6 +48,31 @@ export function* quotaProblems(nearLimit) {
     h("p", "Writes that exceed a quota are refused. Delete objects or old versions, or raise the quota."), link("Show quotas", "quotas"));
 }
 
+/** @type {Record<string, string>} */
+const resources = {iam_bytes: "users, keys and policies", recent_request_bytes: "recent request ids", lasting_request_bytes: "lasting request ids"};
+
+/**
+ * @param {{accounts_near_limit?: {account: string, resource: string, used: number, limit: number}[], waiting_for_memory?: number, part_tasks?: number}} state
+ */
+export function* limitProblems({accounts_near_limit: accounts, waiting_for_memory: waiting, part_tasks: tasks = 0}) {
+  if (accounts?.length) {
+    yield note(
+      "warning", `${counted(accounts.length, "account limit is", "account limits are")} at least 90% used`,
+      accounts.slice(0, 5).map(({account, resource, used, limit}) => {
+        const amount = resource.endsWith("_bytes") ? bytes : number;
+        return h("p", `The ${resources[resource] ?? resource} of ${account}: ${amount(used)} of ${amount(limit)}`);
+      }));
+  }
+  if (waiting) {
+    yield note(
+      "warning", `${counted(waiting, "request waits", "requests wait")} for memory on this node`,
+      h("p", "An account has used up its share. If this lasts, look for slow clients or raise s3.limits.max_buffer_bytes."));
+  }
+  if (tasks >= 100) {
+    yield note("warning", `At least ${number(tasks)} objects wait for background work on their parts`, h("p", "The space of deleted ones is not free yet."));
+  }
+}
+
 /** @param {Quota} [quota] */
 function limitFields(quota) {
   const size = quota?.max_bytes;

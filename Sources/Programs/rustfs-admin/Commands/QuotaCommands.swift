@@ -116,6 +116,10 @@ extension AdminCommand {
     }
 }
 
+extension AccountUseDocument {
+    var line: String { "Account \(account): \(resource) \(usedPercent)% used (\(used) of \(limit))" }
+}
+
 extension QuotaDocument {
     var line: String { "Quota of \(scope.rawValue) \(name): \(use)" }
     var use: String { usedBytes == nil ? "none" : "\(usedPercent)% used (size \(bytes), objects \(objects))\(allowanceUse)" }

@@ -63,6 +63,8 @@ struct Status: AdminCommand {
             lines += [""] + lifecycle.lines
         }
         if let quotas = status.quotasNearLimit, !quotas.isEmpty { lines += [""] + quotas.map(\.line) }
+        if let accounts = status.accountsNearLimit, !accounts.isEmpty { lines += [""] + accounts.map(\.line) }
+        if let count = status.waitingForMemory, count > 0 { lines += ["", "Requests that wait for memory: \(count)"] }
         if let counts = status.coordination {
             if counts.leases + counts.expiredLeases > 0 {
                 lines += ["", "Leases: \(counts.leases) live, \(counts.expiredLeases) expired"]

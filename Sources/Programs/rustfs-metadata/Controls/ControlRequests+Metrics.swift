@@ -1,6 +1,7 @@
 import AdminAPI
 import AdminDocuments
 import Engines
+import HTTP1Server
 import KeyValueStore
 import MetadataState
 import Telemetry
@@ -13,7 +14,7 @@ extension ControlRequests {
 
     func samples() async -> [MetricSample] {
         let stored = try? await read(.eventual) { reader throws(MetadataReadError) in
-            try lifecycleSamples(reader) + quotaSamples(reader) + coordinationSamples(reader)
+            try lifecycleSamples(reader) + quotaSamples(reader) + coordinationSamples(reader) + accountSamples(reader)
         }
         let figures = worker.figures
         let own: [MetricSample] = [
@@ -26,17 +27,19 @@ extension ControlRequests {
             .counter("lifecycle_transitions", "Versions whose storage class this node has changed.", figures.transitionCount),
             .counter("lifecycle_failures", "Passes on this node that an error interrupted.", figures.failureCount),
             .counter("lease_keep_alives", "Lease renewals that clients have sent to this node.", leaseService.keepAliveCount),
+            .gauge("client_memory_waiting_requests", "Requests that wait in line for memory.", budget.waitingCount),
         ]
-        return own + accessSamples() + (stored ?? [])
+        return own + (stored ?? [])
     }
 
-    private func accessSamples() -> [MetricSample] {
-        let usage = engine.accessRecords.usage.filter { $0.key != .cluster }.sorted { $0.value > $1.value }
-        return usage.prefix(Self.quotaCountMax).map { owner, byteCount -> MetricSample in
-            .gauge(
-                "iam_used_bytes", "What an account's users, keys and policies take.", byteCount,
-                labels: [("account", owner.name)])
+    private func accountSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
+        var samples: [MetricSample] = []
+        for use in try accountUse(in: reader).prefix(Self.quotaCountMax) {
+            let labels = [("account", use.account), ("resource", use.resource)]
+            samples.append(.gauge("account_used", "What an account uses of a resource.", use.used, labels: labels))
+            samples.append(.gauge("account_limit", "What an account may use of a resource.", use.limit, labels: labels))
         }
+        return samples
     }
 
     private func lifecycleSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
@@ -103,7 +106,10 @@ extension ControlRequests {
             for case (let name, let help, let value?) in [
                 ("quota_allowance_bytes", "The allowance for metadata, and that for request records.", quota.allowanceBytes),
                 ("quota_used_metadata_bytes", "The metadata that counts against the allowance.", quota.usedMetadataBytes),
-                ("quota_used_request_bytes", "The request records that count against the allowance.", quota.usedRequestBytes),
+                (
+                    "quota_used_request_bytes", "The lasting request records that count against the allowance.",
+                    quota.usedRequestBytes
+                ),
             ] { samples.append(.gauge(name, help, value, labels: labels)) }
         }
         return samples

@@ -1,6 +1,7 @@
 import AdminAPI
 import AdminDocuments
 import Engines
+import HTTP1Server
 import KeyValueStore
 import MetadataState
 import ServerSettings
@@ -14,7 +15,7 @@ struct ControlRequests: ControlAdministration {
     /// The status page must answer even while the disk does not.
     private static let summaryPatience = Duration.milliseconds(250)
     private static let summaryQuotaCountMax = 100
-    /// As in the alert `MetadataQuotaNearlyFull`.
+    /// As in the alerts `MetadataQuotaNearlyFull` and `MetadataAccountNearLimit`.
     private static let nearLimitPercent: UInt64 = 90
 
     let engine: any ServedEngine
@@ -23,8 +24,16 @@ struct ControlRequests: ControlAdministration {
     let owners: [Owner]
     let isLifecycleEnabled: Bool
     let readThrough: Set<String>
+    let rootID: String
+    let iamByteCountMax: UInt64
+    let budget: HTTPBufferBudget
 
-    init(_ backend: Backend<some ServedEngine, some ObjectEngine>, _ configuration: ServerConfiguration) {
+    init(
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, _ configuration: ServerConfiguration, budget: HTTPBufferBudget
+    ) {
+        self.budget = budget
+        rootID = configuration.s3.root.canonicalID
+        iamByteCountMax = UInt64(configuration.s3.iamBytesPerAccount)
         engine = backend.engine
         worker = backend.lifecycle
         coordinator = backend.coordinator
@@ -37,11 +46,10 @@ struct ControlRequests: ControlAdministration {
 
     func summary() async -> ControlSummary? {
         // A task group would wait for a read that cannot be cancelled.
-        let (results, result) = AsyncStream<(LifecycleDocument, [QuotaDocument], CoordinationDocument, OutsideDocument)?>
-            .makeStream()
+        let (results, result) = AsyncStream<ControlSummary?>.makeStream()
         let reading = Task {
-            let found = try? await read(.eventual) { reader throws(MetadataReadError) in
-                (try lifecycle(in: reader), try quotas(in: reader), try coordination(in: reader), try stores(in: reader))
+            let found: ControlSummary? = try? await read(.eventual) { reader throws(MetadataReadError) in
+                try summary(in: reader)
             }
             result.yield(found)
         }
@@ -51,14 +59,22 @@ struct ControlRequests: ControlAdministration {
         }
         defer { for task in [reading, timer] { task.cancel() } }
         var iterator = results.makeAsyncIterator()
-        guard let first = await iterator.next(), case (var status, let all, let counts, var outside)? = first else {
-            return nil
-        }
+        return await iterator.next() ?? nil
+    }
+
+    private func summary(in reader: Reader) throws(MetadataReadError) -> ControlSummary {
+        var (status, outside) = try (lifecycle(in: reader), stores(in: reader))
         status.buckets = nil
         // Findings name objects, and the status page needs no credentials.
         for index in outside.stores.indices { outside.stores[index].scrub?.findings = [] }
-        let nearLimit = all.filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(Self.summaryQuotaCountMax)
-        return (status, Array(nearLimit), counts, outside.stores.isEmpty ? nil : outside)
+        let nearLimit = try quotas(in: reader).filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(
+            Self.summaryQuotaCountMax)
+        let accounts = try accountUse(in: reader).filter { $0.usedPercent >= Self.nearLimitPercent }
+        let counts = try coordination(in: reader)
+        return (
+            status, Array(nearLimit), counts, outside.stores.isEmpty ? nil : outside,
+            Array(accounts.prefix(Self.summaryQuotaCountMax)), budget.waitingCount
+        )
     }
 
     func coordination(in reader: Reader) throws(MetadataReadError) -> CoordinationDocument {
