@@ -7,11 +7,11 @@ import Testing
     func time() {
         let (budget, start) = (PolicyBudget(byteCountMax: 1), ContinuousClock.now)
         budget.charge(.seconds(1), to: "a", at: start)
-        #expect(!budget.isExhausted(by: "a", at: start))
+        #expect(budget.pause(of: "a", at: start) == .zero)
         budget.charge(.milliseconds(100), to: "a", at: start)
-        #expect(budget.isExhausted(by: "a", at: start))
-        #expect(!budget.isExhausted(by: "b", at: start))
-        #expect(!budget.isExhausted(by: "a", at: start + .seconds(1)))
+        #expect(budget.pause(of: "a", at: start) == .milliseconds(400))
+        #expect(budget.pause(of: "b", at: start) == .zero)
+        #expect(budget.pause(of: "a", at: start + .seconds(1)) == .zero)
     }
 
     @Test("A policy counts for as long as something holds it")

@@ -13,11 +13,13 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     private let region: String
     private let documents = DocumentCache()
     private let workers = AccountWorkers()
+    private let editor: AccessEditor<Engine>
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
     package init(engine: Engine, credentials: S3CredentialStore, region: String) {
         self.region = region
         self.engine = engine
+        editor = AccessEditor(engine)
         self.credentials = credentials
     }
 
@@ -57,18 +59,32 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         return owner.map { scope.including($0) } ?? scope
     }
 
+    private func grounds(of identity: S3Identity) -> AccessGrounds? {
+        guard let caller = identity.recorded, engine.canStore(.accessScopes) else { return nil }
+        return caller.grounds
+    }
+
     /// Nil: there is none.
     private func right(
         of request: ClientRequest, to bucket: BucketInfo, by held: HeldRules?, access: CommitPosition? = nil
     ) -> BucketRight? {
-        let rules = withAccountBlock(held?.rules ?? BucketRules(region: region), of: bucket.owner)
-        var right = BucketRight(
-            documents: bucket.documents, access: access, bucketOwner: bucket.owner, ownership: rules.ownership)
-        right.held = held
         // The block also refuses public lists that the owner's own root user writes.
         let owner =
-            request.opensToOthers ? rules.ownerAccount.map { AccessOwner($0) } : blockingAccount(for: request, bucket, held)
-        right.scope = scope(of: request, including: owner)
+            request.opensToOthers
+            ? held?.rules.ownerAccount.map { AccessOwner($0) } : blockingAccount(for: request, bucket, held)
+        var grounds = access == nil ? self.grounds(of: request.identity) : nil
+        var records: AccessRecords?
+        if access == nil, owner != nil, engine.canStore(.accessScopes) {
+            let newest = engine.accessRecords
+            var all = AccessGrounds([newest.ground(PublicAccessBlock.recordKey(account: bucket.owner))])
+            if let grounds { all.add(grounds) }
+            (grounds, records) = (all, newest)
+        }
+        let rules = withAccountBlock(held?.rules ?? BucketRules(region: region), of: bucket.owner, in: records)
+        var right = BucketRight(bucketOwner: bucket.owner, ownership: rules.ownership)
+        right.basis = BucketRight.Basis(
+            documents: bucket.documents, held: held, access: access, scope: scope(of: request, including: owner),
+            grounds: grounds, caller: request.identity.recorded)
         right.refusesPublicACLs = rules.publicAccessBlock.contains(.blockPublicACLs)
         switch rules.decide(request, to: bucket.name, of: bucket.owner) {
         case .refused: return nil
@@ -91,7 +107,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
         try Self.check(bucket.owner, expectedBy: request)
         if bucket.documents == nil, bucket.owner.canonicalID != request.identity.owner.canonicalID { throw .accessDenied() }
-        guard let right = right(of: try renewed(request), to: bucket, by: compiled?.held) else { throw .accessDenied() }
+        guard let right = right(of: try await renewed(request), to: bucket, by: compiled?.held) else { throw .accessDenied() }
         return right
     }
 
@@ -126,7 +142,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let rules = self.rules(of: right)
         let found = object.map { FoundObject(info: $0) }
         return rules.decide(
-            try renewed(request), .object(action), key: request.key, in: request.bucket, of: right.bucketOwner, object: found)
+            request, .object(action), key: request.key, in: request.bucket, of: right.bucketOwner, object: found)
             == .admitted
     }
 
@@ -188,14 +204,16 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
     }
 
-    private func withAccountBlock(_ rules: BucketRules, of owner: Owner) -> BucketRules {
-        guard rules.mayAdmitEveryone, let block = engine.accessRecords.publicAccessBlock(of: owner) else { return rules }
+    private func withAccountBlock(_ rules: BucketRules, of owner: Owner, in records: AccessRecords? = nil) -> BucketRules {
+        guard rules.mayAdmitEveryone, let block = (records ?? engine.accessRecords).publicAccessBlock(of: owner) else {
+            return rules
+        }
         var rules = rules
         rules.publicAccessBlock.formUnion(block)
         return rules
     }
 
-    /// Repeats what is refused because users or policies were changed meanwhile. Others may do that all the time.
+    /// Repeats what is refused because users or policies were changed meanwhile.
     package func repeating<Value>(
         _ request: ClientRequest, _ body: (ClientRequest) async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
@@ -224,16 +242,10 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         try await engine.awaitNewest()
         // First the version, then the decision: if the operation finds that version, nothing has changed since.
         let versions = engine.accessRecords.versions
-        // What the operation decides itself, it decides by the same policies.
-        var request = try renewed(request)
+        let hasGrounds = engine.canStore(.accessScopes)
+        var request = try await renewed(request)
         var right = try await right(of: request)
-        if let earlier = request.right {
-            let isOvertaken = earlier.access != nil && earlier.access != versions?[earlier.scope]
-            right.overtakenCount = earlier.overtakenCount + (isOvertaken ? 1 : 0)
-        }
-        if !right.isSettled, request.identity.recorded != nil || right.documents != nil {
-            right.access = versions?[right.scope]
-        }
+        if !hasGrounds, request.identity.recorded != nil || right.documents != nil { right.access = versions?[right.scope] }
         request.admit(right)
         return request
     }
@@ -242,23 +254,51 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     private func rightToService(of request: ClientRequest) async throws(S3Error) -> BucketRight {
         let owner = request.identity.owner
         var right = BucketRight(bucketOwner: owner)
-        right.scope = scope(of: request)
         if request.identity.isRoot { return right }
         try await engine.awaitNewest()
+        let request = try await renewed(request)
+        right.basis = BucketRight.Basis(
+            scope: scope(of: request), grounds: grounds(of: request.identity), caller: request.identity.recorded)
         let name = request.bucket.isEmpty ? "*" : request.bucket
-        let admission = BucketRules(region: region).decide(try renewed(request), to: name, of: owner)
+        let admission = BucketRules(region: region).decide(request, to: name, of: owner)
         guard admission == .admitted || admission == .dependsOnObject && request.takesBucketTags else { throw .accessDenied() }
         right.dependsOnObject = admission == .dependsOnObject
         return right
     }
 
     /// With the caller as the newest access records have them.
-    package func renewed(_ request: ClientRequest) throws(S3Error) -> ClientRequest {
+    package func renewed(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
         guard let recorded = request.identity.recorded else { return request }
         var request = request
-        request.identity.recorded = try credentials.recorded?.renewed(
+        request.identity.recorded = try await credentials.recorded?.renewed(
             recorded, accessKey: request.identity.accessKey, nowMilliseconds: request.nowMilliseconds)
         return request
+    }
+
+    /// For a call that needs no permission: checks that its caller is valid in the newest state of the cluster.
+    /// - Returns: what its write must name, so that it fails if the caller ends before it commits.
+    @discardableResult
+    package func confirm(_ identity: S3Identity) async throws(S3Error) -> AccessGrounds? {
+        guard let caller = identity.recorded else { return nil }
+        try await engine.awaitNewest()
+        var newest = identity
+        newest.recorded = try await credentials.recorded?.renewed(
+            caller, accessKey: identity.accessKey, nowMilliseconds: credentials.clock())
+        return grounds(of: newest)
+    }
+
+    /// Sets or removes the public access block of an admitted caller's account.
+    package func setAccountBlock(_ block: PublicAccessBlock?, by request: ClientRequest) async throws(S3Error) {
+        typealias Edit = AccessEditor<Engine>.Edit<Bool>
+        let (identity, grounds) = (request.identity, request.right?.grounds)
+        let change = AccessChange(key: PublicAccessBlock.recordKey(account: identity.owner), value: block.map { [$0.rawValue] })
+        let isDone = try await request.answering { () async throws(EngineError) -> Bool in
+            try await editor.edit(recordsOf: AccessOwner(change.key), isUrgent: identity.isRoot) { records -> Edit in
+                if grounds?.hold(in: records) == false { return Edit(answer: false) }
+                return Edit(answer: true, changes: records[change.key] == change.value ? [] : [change], grounds: grounds)
+            }
+        }
+        guard isDone else { throw .accessChanged }
     }
 
     /// The request with its right. Without a quorum, the right can only be found at hand.

@@ -22,7 +22,7 @@ extension ObjectEngine {
     }
 
     /// The write that makes an account's changes, unless its records differ from these by then.
-    package func changeAccess(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) -> ChangeAccess {
+    func changeAccess(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) -> ChangeAccess {
         guard canStore(.accessScopes) else { return ChangeAccess(expected: records.version, changes: changes) }
         return ChangeAccess(expected: records.versions?[AccessScope(owner)], changes: changes, owner: owner)
     }

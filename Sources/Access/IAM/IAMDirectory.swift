@@ -7,6 +7,8 @@ package struct IAMDirectory: Sendable {
     /// The account whose share of the cache is used.
     package var payer = ""
     package var meter: (any PolicyMeter)?
+    /// Nil unless the configuration has the key.
+    package var configuredKey: @Sendable (_ accessKeyID: String) -> SessionKey? = { _ in nil }
 
     package init(
         _ records: any IAMRecords, cache: PolicyCache, canonicalID: @escaping @Sendable (_ account: String) -> String?
@@ -17,7 +19,9 @@ package struct IAMDirectory: Sendable {
     }
 
     func record<Record: Recorded>(_ key: String) throws(IAMError) -> Record? {
-        guard let bytes = records[key] else { return nil }
+        let bytes = records[key]
+        try meter?.willDecode(key, byteCount: bytes?.count ?? 0)
+        guard let bytes else { return nil }
         guard let record: Record = RecordCoder.decode(bytes) else { throw .damagedRecord }
         return record
     }

@@ -34,8 +34,9 @@ package final class PolicyCache: Sendable {
     }
 }
 
-/// Watches over the policies that a directory has to compile because they are not in the cache.
+/// Watches over the records that a directory looks up, and the policies that it has to compile because they are not in the cache.
 package protocol PolicyMeter: Sendable {
+    func willDecode(_ key: String, byteCount: Int) throws(IAMError)
     func willCompile(byteCount: Int) throws(IAMError)
     func didCompile(_ policy: Policy)
 }

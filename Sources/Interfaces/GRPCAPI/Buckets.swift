@@ -16,7 +16,9 @@ extension MetadataService {
                 documents[.ownershipControls] = objects.defaultOwnership.document
                 var creation = CreateBucket(
                     name: request.bucket, owner: request.identity.owner, location: "", documents: documents)
-                if engine.canStore(.allowances) { creation.cause = ChangeCause(actor: creation.owner.canonicalID) }
+                if engine.canStore(.allowances) {
+                    creation.cause = ChangeCause(actor: creation.owner.canonicalID, grounds: request.right?.grounds)
+                }
                 if request.attempt != nil { creation.cause = request.cause }
                 try await engine.write(creation, for: request)
                 return .with { $0.appliedIndex = appliedIndex }

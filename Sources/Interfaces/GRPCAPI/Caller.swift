@@ -38,11 +38,26 @@ extension MetadataService {
 
     /// As the other, and looks in the newest state for a key that was perhaps made on another node a moment ago.
     func newestCaller(_ context: GRPCContext) async throws(S3Error) -> Caller {
-        do throws(S3Error) { return try caller(context) } catch {
+        do throws(S3Error) { return try await loadedCaller(context) } catch {
             guard error.isUnknownCredential else { throw error }
         }
         try await engine.awaitNewest()
-        return try caller(context)
+        return try await loadedCaller(context)
+    }
+
+    private func loadedCaller(_ context: GRPCContext) async throws(S3Error) -> Caller {
+        try await authority.loadingCaller { () throws(S3Error) in try caller(context) }
+    }
+
+    /// Whose share the call counts against. A cold caller can prove that before its policies are loaded.
+    func account(of context: GRPCContext) -> String? {
+        do throws(S3Error) { return try caller(context).identity.owner.canonicalID } catch {
+            guard error.isColdCaller, let known = authority.iam.secret(ofCaller: error),
+                let sent = context.headers.first(name: "authorization").flatMap(Self.basic),
+                SHA256.hash(data: sent.secretKey) == SHA256.hash(data: Array(known.secretKey.utf8))
+            else { return nil }
+            return known.owner.canonicalID
+        }
     }
 
     /// A method that streams responses, and fails at the next one once its caller is disabled, deleted or expired.
@@ -54,7 +69,7 @@ extension MetadataService {
             do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
             var writer = writer
             writer.refusal = { [authority, identity] in
-                do throws(S3Error) { try authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
+                do throws(S3Error) { try await authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
                 return nil
             }
             try await respond(message, context, writer)

@@ -8,11 +8,11 @@ import SwiftProtobuf
 extension MetadataService {
     func grantLease(_ message: RPCGrantLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCGrantLeaseResponse> {
         inTask { () async throws(S3Error) -> RPCGrantLeaseResponse in
-            let lease = try await writeAsHolder(message, context) { caller in
+            let lease = try await writeAsHolder(message, context) { caller, cause in
                 var grant = GrantLease(
                     account: caller.identity.owner.canonicalID, holder: caller.identity.actor, ttlMilliseconds: message.ttlMs)
                 if engine.canStore(.userLeases) { grant.user = caller.identity.leaseUser }
-                grant.cause = caller.cause
+                grant.cause = cause
                 return grant
             }
             return .with { ($0.lease, $0.ttlMs, $0.appliedIndex) = (lease, message.ttlMs, appliedIndex) }
@@ -21,9 +21,9 @@ extension MetadataService {
 
     func revokeLease(_ message: RPCRevokeLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCRevokeLeaseResponse> {
         inTask { () async throws(S3Error) -> RPCRevokeLeaseResponse in
-            let count = try await writeAsHolder(message, context) { caller in
+            let count = try await writeAsHolder(message, context) { caller, cause in
                 var revocation = RevokeLease(lease: caller.identity.reference(toLease: message.lease))
-                revocation.cause = caller.cause
+                revocation.cause = cause
                 return revocation
             }
             return .with { ($0.count, $0.appliedIndex) = (UInt32(clamping: count), appliedIndex) }
@@ -33,7 +33,7 @@ extension MetadataService {
     func getLease(_ message: RPCGetLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCGetLeaseResponse> {
         inTask { () async throws(S3Error) -> RPCGetLeaseResponse in
             let caller = try await newestCaller(context)
-            try await confirm(caller)
+            try await access.confirm(caller.identity)
             do throws(EngineError) {
                 // The objects come first, so that a lease that ends meanwhile is not reported as alive and empty.
                 var attached: [LeasedObject] = []
@@ -69,23 +69,20 @@ extension MetadataService {
     }
 
     private func writeAsHolder<Request: WriteRequest>(
-        _ message: some Message, _ context: GRPCContext, _ request: (Caller) -> Request
+        _ message: some Message, _ context: GRPCContext, _ request: (Caller, ChangeCause) -> Request
     ) async throws(S3Error) -> UInt64 where Request.Reply == UInt64 {
         try await once(message, context, replay: { replies throws(S3Error) in try replies.number() }) {
             caller async throws(S3Error) in
-            try await confirm(caller)
-            do throws(EngineError) {
-                try await coordinator.engine.requireCoordination()
-                return try await engine.write(request(caller))
-            } catch { throw S3Error(error) }
+            try await access.repeating(caller, decidedAgain: { caller throws(S3Error) in caller }) {
+                caller async throws(S3Error) -> UInt64 in
+                var cause = caller.cause
+                cause.grounds = try await access.confirm(caller.identity)
+                do throws(EngineError) {
+                    try await coordinator.engine.requireCoordination()
+                    return try await engine.write(request(caller, cause))
+                } catch { throw S3Error(error) }
+            }
         }
-    }
-
-    /// The key may have been deleted on another node a moment ago, and no bucket's rules would reveal that here.
-    private func confirm(_ known: Caller) async throws(S3Error) {
-        if known.identity.isRoot { return }
-        try await engine.awaitNewest()
-        _ = try caller(known.context)
     }
 
     // MARK: Keep-alives
@@ -93,7 +90,7 @@ extension MetadataService {
     private func authenticateHolder(_ context: GRPCContext) async throws(GRPCStatus) -> S3Identity {
         do throws(S3Error) {
             let caller = try await newestCaller(context)
-            try await confirm(caller)
+            try await access.confirm(caller.identity)
             return caller.identity
         } catch { throw GRPCStatus(error) }
     }
@@ -113,7 +110,7 @@ extension MetadataService {
                 count += max(1, leases.count)
                 next = try requests.nextAtHand()
             }
-            do throws(S3Error) { try authority.credentials.requireValid(holder) } catch { throw GRPCStatus(error) }
+            do throws(S3Error) { try await access.confirm(holder) } catch { throw GRPCStatus(error) }
             let references: [LeaseReference] = batch.joined().map(holder.reference(toLease:))
             var times: ArraySlice<LeaseTime>
             do throws(EngineError) { times = try await coordinator.leases.keepAlive(references)[...] } catch {

@@ -33,7 +33,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
     package func service() throws -> GRPCService {
         try GRPCService(
             name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
-            account: { [self] context in (try? caller(context))?.identity.owner.canonicalID },
+            account: { [self] context in account(of: context) },
             methods: [
                 "CreateBucket": .unary(createBucket),
                 "DeleteBucket": .unary(deleteBucket),

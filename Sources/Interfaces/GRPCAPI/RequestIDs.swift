@@ -38,6 +38,8 @@ extension MetadataService {
             do throws(EngineError) { try await coordinator.engine.requireCoordination() } catch { throw S3Error(error) }
             if id.number > 0 {
                 do throws(EngineError) { try await engine.write(FenceRequest(attempt: attempt)) } catch { throw S3Error(error) }
+                // After its own write, this node knows of every earlier revocation.
+                try await authority.credentials.requireValid(caller.identity)
                 replies = try await recordedReplies(to: attempt)
             }
         } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
@@ -74,7 +76,9 @@ extension MetadataService {
     /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.
     /// - Throws: the error, unless the request is a duplicate.
     private func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
-        guard !error.isOutcomeUnknown, let replies = try await recordedReplies(to: attempt) else { throw error }
+        guard !error.isOutcomeUnknown, !error.isUnknownCredential, let replies = try await recordedReplies(to: attempt) else {
+            throw error
+        }
         return replies
     }
 

@@ -133,7 +133,7 @@ extension MetadataService {
                 result.revision = deleted.revision
             case (.get?, .read(nil)?): result.get = RPCGetObjectResponse()
             case (.get?, .read(let read?)?):
-                let step = made.steps.isEmpty ? try Step(operation, by: try caller(context)) : made.steps[index]
+                let step = made.steps.isEmpty ? try Step(operation, by: try await newestCaller(context)) : made.steps[index]
                 result.get = try await permitted(step.request) { request throws(S3Error) in try await object(read, request) }
                 result.revision = result.get.object.revision
             default: throw .reusedRequestID

@@ -37,15 +37,14 @@ extension MetadataService {
     /// Finds out who calls and whether they may do it, and does it.
     func answer<Response>(_ context: GRPCContext, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
         do throws(S3Error) { return answer(try caller(context), call) } catch {
-            guard error.isUnknownCredential else { return .failed(GRPCStatus(error)) }
+            guard error.isUnknownCredential || error.isColdCaller else { return .failed(GRPCStatus(error)) }
         }
-        // The key may have been made on another node a moment ago.
         return .promised { [self] promise in
-            engine.awaitRead(.linearizable) { result in
-                promise.complete { [self] in
-                    if case .failure(let error) = result { return .failed(GRPCStatus(S3Error(error))) }
-                    do throws(S3Error) { return answer(try caller(context), call) } catch { return .failed(GRPCStatus(error)) }
-                }
+            Task {
+                do throws(S3Error) {
+                    let caller = try await newestCaller(context)
+                    promise.complete { [self] in answer(caller, call) }
+                } catch { promise.complete { .failed(GRPCStatus(error)) } }
             }
         }
     }

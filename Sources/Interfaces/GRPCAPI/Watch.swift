@@ -168,7 +168,8 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         for name in names {
             if names.count > 1 { await Task.yield() }
             do throws(S3Error) {
-                let asked = try access.renewed(ClientRequest(.listObjectVersions, by: caller, bucket: name, prefix: texts.last))
+                let asked = try await access.renewed(
+                    ClientRequest(.listObjectVersions, by: caller, bucket: name, prefix: texts.last))
                 let (info, request) = try await access.repeating(try await access.admitted(asked)) { request throws(S3Error) in
                     let bucket = try request.bucketReference()
                     return try await request.answering { () async throws(EngineError) in

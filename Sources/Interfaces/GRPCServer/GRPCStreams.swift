@@ -32,7 +32,7 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
 package struct GRPCResponseWriter<Response: Message>: Sendable {
     let stream: GRPCStream
     /// Asked before each message. If it returns a status, `write` throws that instead.
-    package var refusal: @Sendable () -> GRPCStatus? = { nil }
+    package var refusal: @Sendable () async -> GRPCStatus? = { nil }
 
     /// Suspends while too much waits for the client to read it.
     /// - Throws: CANCELLED when the call is over.
@@ -41,7 +41,7 @@ package struct GRPCResponseWriter<Response: Message>: Sendable {
     }
 
     package func write(_ message: GRPCEncodedMessage) async throws(GRPCStatus) {
-        if let status = refusal() { throw status }
+        if let status = await refusal() { throw status }
         try await stream.write(message)
     }
 }

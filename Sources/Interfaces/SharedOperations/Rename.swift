@@ -188,7 +188,10 @@ extension ObjectOperations {
         part.read.consistency = .linearizable
         (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
         var right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
-        if request.right?.isSettled == true { right.access = nil }
+        if let grounds = request.right?.grounds {
+            guard right.grounds == nil || right.grounds == grounds else { throw .accessChanged }
+            right.access = nil
+        }
         guard right.documents == bucket.documents, right.access == nil || bucket.access == nil || right.access == bucket.access
         else { throw .accessChanged }
         if bucket.access == nil, right.access != nil { (bucket.access, bucket.scope) = (right.access, right.scope) }

@@ -37,7 +37,7 @@ package struct AccessRecords: Sendable {
     package var version: CommitPosition? { versions?.latest }
     package private(set) var versions: AccessVersions?
     /// By the account that their keys begin with, so that listing an account's records does not visit the others.
-    private var parts: [AccessOwner: [[String: [UInt8]]]] = [:]
+    private var parts: [AccessOwner: [[String: (value: [UInt8], fingerprint: UInt64)]]] = [:]
     /// The keys, values and overhead of each account's records.
     package private(set) var usage: [AccessOwner: Int] = [:]
     /// Of all keys and values.
@@ -49,14 +49,19 @@ package struct AccessRecords: Sendable {
     package init() {}
 
     package subscript(key: String) -> [UInt8]? {
-        parts[AccessOwner(key)]?[Self.part(of: key)][key]
+        parts[AccessOwner(key)]?[Self.part(of: key)][key]?.value
+    }
+
+    /// The record as it is now, or its absence.
+    package func ground(_ key: String) -> AccessGrounds.Record {
+        AccessGrounds.Record(key: key, fingerprint: parts[AccessOwner(key)]?[Self.part(of: key)][key]?.fingerprint ?? 0)
     }
 
     /// In no particular order.
     /// - Parameter prefix: finds an account's records only if it has the whole number.
     package func forEach(withPrefix prefix: String, _ body: (_ key: String, _ value: [UInt8]) -> Void) {
         for part in parts[AccessOwner(prefix)] ?? [] {
-            for (key, value) in part where key.utf8.starts(with: prefix.utf8) { body(key, value) }
+            for (key, record) in part where key.utf8.starts(with: prefix.utf8) { body(key, record.value) }
         }
     }
 
@@ -67,7 +72,7 @@ package struct AccessRecords: Sendable {
             count(change.key, change.value, times: 1)
             let part = Self.part(of: change.key)
             parts[AccessOwner(change.key), default: Array(repeating: [:], count: Self.partCount)][part][change.key] =
-                change.value
+                change.value.map { (value: $0, fingerprint: AccessGrounds.fingerprint(of: $0)) }
         }
     }
 

@@ -43,6 +43,35 @@ import Testing
         return .setBucketVersioning(SetBucketVersioning(bucket: bucket, versioning: .enabled))
     }
 
+    @Test("An appending change needs no version")
+    func appending() throws {
+        var harness = try ApplyHarness()
+        let key = Self.first + "/editors"
+        for byte: UInt8 in 1...3 {
+            var request = ChangeAccess(expected: nil, changes: [AccessChange(key: key, value: [byte])], owner: AccessOwner(key))
+            request.appends = true
+            try harness.make(request.change)
+        }
+        #expect(try harness.accessRecord(key) == [1, 2, 3])
+        try harness.expectConsistent()
+    }
+
+    @Test("A transaction's log entry has the grounds of all its changes, each once")
+    func groundsOfTransaction() throws {
+        let records = AccessRecords()
+        let keys: [String?] = [nil, "a", "b", "a"]
+        let changes = keys.map { key -> MetadataChange in
+            var bucket = Sample.reference("b")
+            bucket.cause = ChangeCause(actor: "ann", grounds: key.map { AccessGrounds([records.ground($0)]) })
+            return DeleteBucket(bucket: bucket).change
+        }
+        var operation = MetadataOperation(opID: 1, timestamp: 1, payload: .transaction(changes))
+        operation.cause = operation.payload.cause
+        let bytes = operation.encoded
+        let decoded = try MetadataOperation(decoding: bytes.span)
+        #expect(decoded.cause?.grounds == AccessGrounds([records.ground("a"), records.ground("b")]))
+    }
+
     @Test("An account's change outdates only the decisions that have read its records")
     func scopes() throws {
         var harness = try ApplyHarness()

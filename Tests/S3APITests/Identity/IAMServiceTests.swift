@@ -278,16 +278,22 @@ struct IAMServiceTests {
         #expect(try await statuses() == [403, 403, 403, 200])
     }
 
-    @Test("An upload that changes overtake is stored exactly if it is still allowed", arguments: [false, true])
-    func overtakenUpload(isRevoked: Bool) async throws {
+    @Test(
+        "An upload that changes overtake is stored exactly if it is still allowed", arguments: [false, true], [0, 4, 9])
+    func overtakenUpload(isRevoked: Bool, ownChangeCount: UInt64) async throws {
         let service = service()
         #expect(try await send(.PUT, "/bucket", by: TestSigner(), to: service).status == 200)
         let ann = try await makeUser("ann", service)
         let policy = "UserName=ann&PolicyArn=arn:aws:iam::aws:policy/readwrite"
         #expect(try await perform("Action=AttachUserPolicy&\(policy)", to: service).status == 200)
+        let attempts = Mutex<UInt64>(0)
         let change: @Sendable () async -> Void = {
-            let call =
-                isRevoked ? "DetachUserPolicy&\(policy)" : "CreateUser&UserName=u\(engine.accessRecords.version?.index ?? 0)"
+            let attempt = attempts.withLock { count in
+                count += 1
+                return count
+            }
+            var call = isRevoked ? "DetachUserPolicy&\(policy)" : "CreateUser&UserName=u\(attempt)"
+            if attempt <= ownChangeCount { call = "UpdateUser&UserName=ann&NewPath=/p\(attempt)/" }
             let status = try? await perform("Action=" + call, to: service).status
             #expect(status == 200)
         }
@@ -301,6 +307,14 @@ struct IAMServiceTests {
                 eventLoop: MultiThreadedEventLoopGroup.singleton.any()))
         #expect(response.status == (isRevoked ? .forbidden : .ok))
         try await engine.expectBodies(isRevoked ? 0 : 1)
+    }
+
+    @Test("An editor that has stopped loses its place in the account's queue")
+    func stoppedEditor() async throws {
+        let key = AccountID(of: TestSigner.owner).text + "/editors"
+        try await engine.write(ChangeAccess(expected: nil, changes: [AccessChange(key: key, value: Array(1...8))]))
+        #expect(try await perform("Action=CreateUser&UserName=ann", to: service()).status == 200)
+        #expect(engine.accessRecords[key] == nil)
     }
 
     @Test("An admitted request goes on when its bucket's rules are not in the cache")

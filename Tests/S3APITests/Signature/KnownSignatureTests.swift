@@ -105,6 +105,8 @@ struct KnownSignatureTests {
     private final class Session: RecordedCredentials {
         let secretKey = Mutex(TestSigner.secretKey)
 
+        func renewed(_ recorded: RecordedCaller, accessKey: String, nowMilliseconds: UInt64) -> RecordedCaller { recorded }
+
         func credential(accessKey: String, token: String?, nowMilliseconds: UInt64) -> S3Credential? {
             guard token == "valid" else { return nil }
             return S3Credential(accessKey: accessKey, secretKey: secretKey.withLock { $0 }, owner: TestSigner.owner)

@@ -32,12 +32,25 @@ package final class AccessAuthority<Engine: ObjectEngine>: Sendable {
             try await iam.engine.awaitNewest()
         }
         do throws(S3Error) {
-            return try credentials.credential(
-                accessKey: accessKey, token: token, nowMilliseconds: clock())
+            return try await loadingCaller { () throws(S3Error) in
+                try credentials.credential(accessKey: accessKey, token: token, nowMilliseconds: clock())
+            }
         } catch {
             if error.isUnknownCredential || error == .tokenExpired { return nil }
             throw error
         }
+    }
+
+    /// Authenticates a request. If its caller is cold, it loads the caller and tries again.
+    package func loadingCaller<Value>(_ authenticate: () throws(S3Error) -> Value) async throws(S3Error) -> Value {
+        var held: RecordedCaller?
+        for _ in 0...IAMStore<Engine>.loadCountMax {
+            do throws(S3Error) { return try withExtendedLifetime(held) { () throws(S3Error) in try authenticate() } } catch {
+                guard error.isColdCaller else { throw error }
+                held = try await iam.loadCaller(after: error, nowMilliseconds: clock())
+            }
+        }
+        throw .policiesTooCostly
     }
 
     /// Whether policies allow an action on the cluster, which belongs to the root account.

@@ -15,6 +15,14 @@ final class AccountWorker: Sendable {
         }
         return try result.get()
     }
+
+    /// Unlike `Task.sleep`, it also waits if the client has gone.
+    func pause(for time: Duration) async {
+        guard time > .zero else { return }
+        await withCheckedContinuation { (caller: CheckedContinuation<Void, Never>) in
+            queue.asyncAfter(deadline: .now() + .microseconds(Int(time / .microseconds(1)))) { caller.resume() }
+        }
+    }
 }
 
 /// Only the operator creates accounts, which bounds their number.

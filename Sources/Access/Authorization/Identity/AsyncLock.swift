@@ -2,12 +2,19 @@ import Synchronization
 
 /// Held by one task at a time, in the order in which they ask.
 final class AsyncLock: Sendable {
-    private let waiting = Mutex<(isHeld: Bool, tasks: [CheckedContinuation<Void, Never>])>((false, []))
+    private let waiting = Mutex<(isHeld: Bool, urgentCount: Int, tasks: [CheckedContinuation<Void, Never>])>((false, 0, []))
 
-    func lock() async {
+    var waitingCount: Int { waiting.withLock { $0.tasks.count } }
+
+    /// - Parameter isUrgent: it goes ahead of all tasks that are not.
+    func lock(isUrgent: Bool = false) async {
         await withCheckedContinuation { task in
             let isMine = waiting.withLock { waiting in
-                if waiting.isHeld { waiting.tasks.append(task) }
+                if waiting.isHeld {
+                    let place = isUrgent ? waiting.urgentCount : waiting.tasks.count
+                    waiting.tasks.insert(task, at: place)
+                    if isUrgent { waiting.urgentCount += 1 }
+                }
                 defer { waiting.isHeld = true }
                 return !waiting.isHeld
             }
@@ -21,6 +28,7 @@ final class AsyncLock: Sendable {
                 waiting.isHeld = false
                 return nil
             }
+            waiting.urgentCount = max(0, waiting.urgentCount - 1)
             return waiting.tasks.removeFirst()
         }
         next?.resume()

@@ -35,14 +35,27 @@ extension IAMStore {
         let owner = AccessOwner(call.identity.principal.account ?? "")
         // Neither the root user nor a change that has the account's turn queues behind the calls of users.
         var isUrgent = call.identity.isRoot
-        return try await changing(of: owner) { records async throws(IAMError) -> (IAMValue, [AccessChange]) in
-            let worker = workers[isUrgent ? "urgent " + owner.name : owner.name]
-            isUrgent = true
-            return try await worker.run { [self] () throws(IAMError) -> (IAMValue, [AccessChange]) in
+        var grounds: AccessGrounds?
+        return try await changing(of: owner, isUrgent: isUrgent) {
+            records async throws(IAMError) -> (IAMValue, [AccessChange]) in
+            let work: @Sendable () throws(IAMError) -> Outcome = { [self] () throws(IAMError) -> Outcome in
                 try outcome(of: call, by: webIdentity, on: records)
             }
+            let decided: Outcome
+            // A simulation may compile all policies of any user.
+            if call.action.hasPrefix("Simulate") {
+                decided = try await budget.run(for: owner.name, refusal: IAMError(S3Error.policiesTooCostly), work)
+            } else {
+                decided = try await workers[isUrgent ? "urgent " + owner.name : owner.name].run(work)
+            }
+            (isUrgent, grounds) = (true, decided.grounds)
+            return (decided.answer, decided.changes)
+        } grounds: {
+            grounds
         }
     }
+
+    private typealias Outcome = (answer: IAMValue, changes: [AccessChange], grounds: AccessGrounds?)
 
     private func room(of owner: AccessOwner, in records: AccessRecords) -> IAMRoom {
         let (used, total) = (records.usage[owner] ?? 0, AccessLimits.byteCountMax)
@@ -64,8 +77,8 @@ extension IAMStore {
 
     private func outcome(
         of call: IAMCall, by webIdentity: WebIdentity?, on records: AccessRecords
-    ) throws(IAMError) -> (IAMValue, [AccessChange]) {
-        let caller = try answering { () throws(S3Error) in
+    ) throws(IAMError) -> Outcome {
+        let (caller, grounds) = try answering { () throws(S3Error) in
             try self.caller(call.identity, nowMilliseconds: call.nowMilliseconds)
         }
         // Most actions seal nothing, and work without a master key.
@@ -94,16 +107,19 @@ extension IAMStore {
         if let sealing, let change = try answering({ () throws(S3Error) in try sealing.get() }).change {
             changes.append(change)
         }
-        return (outcome.answer, changes)
+        return (outcome.answer, changes, grounds)
     }
 
     /// As the newest records have them.
-    private func caller(_ identity: S3Identity, nowMilliseconds: UInt64) throws(S3Error) -> Caller {
-        if identity.isAnonymous { return .anonymous }
+    private func caller(_ identity: S3Identity, nowMilliseconds: UInt64) throws(S3Error) -> (Caller, AccessGrounds?) {
+        if identity.isAnonymous { return (.anonymous, nil) }
         guard let recorded = identity.recorded else {
-            return .root(account: AccountID(of: identity.owner).text, canonicalID: identity.owner.canonicalID)
+            var root = Caller.root(account: AccountID(of: identity.owner).text, canonicalID: identity.owner.canonicalID)
+            root.key = accounts.configuredKey(identity.accessKey)
+            return (root, nil)
         }
-        return try renewed(recorded, accessKey: identity.accessKey, nowMilliseconds: nowMilliseconds).caller
+        let newest = try renew(recorded, accessKey: identity.accessKey, nowMilliseconds: nowMilliseconds, isOnWorker: true)
+        return (newest.caller, newest.grounds)
     }
 
     private func answering<Value>(_ body: () throws(S3Error) -> Value) throws(IAMError) -> Value {

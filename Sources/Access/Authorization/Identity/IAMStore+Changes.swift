@@ -4,53 +4,36 @@ import MetadataState
 
 /// What is kept in the access records besides what IAM keeps there, and how any of it is changed.
 extension IAMStore {
-    /// So often another node may be faster before a change gives up.
-    private static var attemptCountMax: Int { 64 }
     private static var notePrefix: String { "note/" }
 
-    /// Writes what is decided on the newest records, and decides once more if the owner's are others by then.
+    /// See `AccessEditor.edit`. - Parameter grounds: of the last decision.
     func changing<Answer>(
-        of owner: AccessOwner = .cluster, _ decide: (AccessRecords) async throws(IAMError) -> (Answer, [AccessChange])
+        of owner: AccessOwner = .cluster, isUrgent: Bool = true,
+        _ decide: (AccessRecords) async throws(IAMError) -> (Answer, [AccessChange]), grounds: () -> AccessGrounds? = { nil }
     ) async throws(IAMError) -> Answer {
-        var records = try await newestRecords()
-        var (answer, changes) = try await decide(records)
-        if changes.isEmpty { return answer }
-        // Changes of one node that share a version would only refuse each other.
-        let turn = workers[(engine.canStore(.accessScopes) ? owner : .cluster).name].turn
-        await turn.lock()
-        defer { turn.unlock() }
-        for attempt in 0..<Self.attemptCountMax {
-            if attempt > 0 || engine.accessRecords.version != records.version {
-                // This node has applied the change that was faster, so there is no need to ask the leader.
-                records = engine.accessRecords
-                (answer, changes) = try await decide(records)
+        typealias Edit = AccessEditor<Engine>.Edit<Result<Answer, IAMError>>
+        let result: Result<Answer, IAMError>
+        do throws(EngineError) {
+            result = try await editor.edit(recordsOf: owner, isUrgent: isUrgent) { records async -> Edit in
+                do throws(IAMError) {
+                    let (answer, changes) = try await decide(records)
+                    return Edit(answer: .success(answer), changes: changes, grounds: grounds())
+                } catch { return Edit(answer: .failure(error)) }
             }
-            if try await write(changes, of: owner, in: records) { return answer }
+        } catch {
+            if error.code == .limitExceeded { throw IAMError("LimitExceeded", 409, error.detail) }
+            guard error.code == .accessChanged else { throw IAMError(S3Error(error)) }
+            throw IAMError(
+                "ConcurrentModification", 409,
+                "The request was rejected because multiple requests to change this object were submitted simultaneously. "
+                    + "Please try again.")
         }
-        throw IAMError(
-            "ConcurrentModification", 409,
-            "The request was rejected because multiple requests to change this object were submitted simultaneously. "
-                + "Please try again.")
+        return try result.get()
     }
 
     private func newestRecords() async throws(IAMError) -> AccessRecords {
         do throws(EngineError) { _ = try await engine.awaitRead(.linearizable) } catch { throw IAMError(S3Error(error)) }
         return engine.accessRecords
-    }
-
-    /// - Returns: whether the records were still those.
-    private func write(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) async throws(IAMError)
-        -> Bool
-    {
-        if changes.isEmpty { return true }
-        do throws(EngineError) {
-            try await engine.write(engine.changeAccess(changes, of: owner, in: records))
-            return true
-        } catch {
-            if error.code == .accessChanged { return false }
-            if error.code == .limitExceeded { throw IAMError("LimitExceeded", 409, error.detail) }
-            throw IAMError(S3Error(error))
-        }
     }
 
     // MARK: The master key

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Crypto
 import Fairness
 import IAM
 package import MetadataState
@@ -29,6 +30,8 @@ package final class RecordedCaller: Sendable {
     let policyByteCount: Int
     /// Counts its policies in full, even if other callers share them.
     let memoryByteCount: Int
+    /// The records that say all this.
+    let grounds: AccessGrounds
     let scope: AccessScope
     /// Of the access records of `scope` in which that is so.
     let version: CommitPosition
@@ -37,7 +40,8 @@ package final class RecordedCaller: Sendable {
     /// In seconds since 1970; nil: never.
     let expiresAt: Int?
 
-    init(_ caller: Caller, secretKey: String, versions: AccessVersions, token: String?, expiresAt: Int?) {
+    init(_ caller: Caller, secretKey: String, token: String?, _ grounds: AccessGrounds, _ versions: AccessVersions) {
+        self.grounds = grounds
         self.caller = caller
         tenant = Tenant(caller.principal)
         self.secretKey = secretKey
@@ -50,7 +54,7 @@ package final class RecordedCaller: Sendable {
         let ownByteCount: Int = 1024 * (1 + caller.tags.count) + (token?.utf8.count ?? 0)
         memoryByteCount = policies.reduce(ownByteCount) { $0 + $1.memoryByteCount }
         self.token = token
-        self.expiresAt = expiresAt
+        expiresAt = caller.expiresAt
     }
 }
 
@@ -62,23 +66,14 @@ extension RecordedCaller: Hashable {
 /// Where credentials are looked up that are not in the configuration.
 package protocol RecordedCredentials: Sendable {
     /// In the newest state that this node has. - Returns: nil: the key is not there, is not active, or has expired.
-    /// - Throws: what is wrong with the token.
+    /// - Throws: what is wrong with the token; `coldCaller` if the lookup would take long.
     func credential(accessKey: String, token: String?, nowMilliseconds: UInt64) throws(S3Error) -> S3Credential?
-}
 
-extension RecordedCredentials {
     /// The caller of a request that was verified before, in the newest state that this node has.
     /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`, also if the access key was made anew with another secret.
     func renewed(
         _ recorded: RecordedCaller, accessKey: String, nowMilliseconds: UInt64
-    ) throws(S3Error) -> RecordedCaller {
-        let credential = try credential(accessKey: accessKey, token: recorded.token, nowMilliseconds: nowMilliseconds)
-        guard let renewed = credential?.recorded, renewed.secretKey == recorded.secretKey else {
-            throw recorded.token == nil ? .accessKeyUnknown(accessKey) : .tokenInvalid
-        }
-        if renewed.caller.isDisabled { throw .identityDisabled }
-        return renewed
-    }
+    ) async throws(S3Error) -> RecordedCaller
 }
 
 /// All credentials that the service accepts.
@@ -111,15 +106,21 @@ package struct S3CredentialStore: Sendable {
         credentials[accessKey].map { AccountID(of: $0.owner).text }
     }
 
+    func configuredKey(_ accessKey: String) -> SessionKey? {
+        credentials[accessKey].map {
+            SessionKey(id: accessKey, secretDigest: Array(SHA256.hash(data: Array($0.secretKey.utf8))))
+        }
+    }
+
     /// For each step of a request that can take long. It looks at the newest state that this node has.
     /// - Throws: if the caller has been disabled or deleted, or has expired, since the request was verified.
-    package func requireValid(_ identity: S3Identity) throws(S3Error) {
+    package func requireValid(_ identity: S3Identity) async throws(S3Error) {
         guard let caller = identity.recorded else { return }
-        _ = try recorded?.renewed(caller, accessKey: identity.accessKey, nowMilliseconds: clock())
+        _ = try await recorded?.renewed(caller, accessKey: identity.accessKey, nowMilliseconds: clock())
     }
 
     /// Every interface finds its callers here.
-    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`, `.identityDisabled`.
+    /// - Throws: `InvalidAccessKeyId`, `InvalidToken`, `ExpiredToken`, `.identityDisabled`, `coldCaller`.
     package func credential(
         accessKey: String, token: String? = nil, nowMilliseconds: UInt64
     ) throws(S3Error) -> S3Credential {

@@ -27,8 +27,8 @@ extension ClientRequest {
             default: .put
             }
         let isOwner = right.map { $0.bucketOwner.canonicalID == identity.owner.canonicalID } ?? true
-        if means == .put, identity.isRoot, isOwner, attempt === nil { return nil }
-        var cause = ChangeCause(actor: identity.actor, means: means)
+        if means == .put, identity.isRoot, isOwner, attempt === nil, case nil = right?.grounds { return nil }
+        var cause = ChangeCause(actor: identity.actor, means: means, grounds: right?.grounds)
         cause.request = attempt
         return cause
     }

@@ -80,6 +80,8 @@ package struct ClientRequest: Sendable {
     package mutating func admit(_ right: BucketRight) {
         self.right = right
         guard isDecidedByPolicies else { return }
+        // What the operation decides itself, it decides by the same policies.
+        if let caller = right.basis?.caller { identity.recorded = caller }
         read.consistency = .linearizable
         write = .strong
     }
@@ -104,42 +106,4 @@ package struct RequestOrigin: Sendable {
     package var isForm: Bool { if case .form = proof { true } else { false } }
 
     package init(address: SocketAddress?, isSecure: Bool) { (self.address, self.isSecure) = (address, isSecure) }
-}
-
-/// What a request's right to use its bucket rests on.
-package struct BucketRight: Sendable {
-    /// The bucket's documents that admit the caller; nil: the caller owns the bucket, which has none.
-    package var documents: CommitPosition?
-    /// The version of the access records that admit the caller; nil: they do not matter, or the caller was admitted by a state that was the
-    /// cluster's newest after the request had come.
-    package var access: CommitPosition?
-    /// See `BucketReference.keepsBody`.
-    package var keepsBody = false
-    /// How many earlier decisions of the request were overtaken by a change of the access records.
-    var overtakenCount: UInt8 = 0
-    /// The accounts whose records the decision has read.
-    package var scope = AccessScope.all
-    /// What `documents` say.
-    var held: HeldRules?
-    /// Without `documents` this is the caller. Whether that is true, the operation finds out (`BucketReference.requiredOwner`).
-    package var bucketOwner: Owner
-    package var ownership: ObjectOwnership
-    /// The object's owner, access control list or tags have the last word (`AccessDecider.check`).
-    package var dependsOnObject = false
-    /// By a public access block of the bucket or of its owner's account.
-    package var refusesPublicACLs = false
-
-    /// The records change faster than operations commit, so the operation would never find their version. The request goes by a
-    /// linearizable decision instead, made when all of it had arrived.
-    package var isSettled: Bool { overtakenCount >= 4 }
-
-    package init(
-        documents: CommitPosition? = nil, access: CommitPosition? = nil, bucketOwner: Owner,
-        ownership: ObjectOwnership = .bucketOwnerEnforced
-    ) {
-        self.documents = documents
-        self.access = access
-        self.bucketOwner = bucketOwner
-        self.ownership = ownership
-    }
 }

@@ -54,7 +54,8 @@ final class DocumentCache: Sendable {
         let stored = try await engine.getBucketDocuments(
             BucketReference(name: bucket.name, documents: position), read: .eventual)
         if stored[.policy].count > PolicyBudget.freeByteCount, budget.isExhausted(by: account) { throw EngineError.overloaded }
-        let compiled = try await worker.run { () throws(EngineError) -> CompiledDocuments in
+        let compiled = try await budget.run(for: account, refusal: EngineError.overloaded) {
+            () throws(EngineError) -> CompiledDocuments in
             CompiledDocuments(try BucketRules(stored, of: bucket, region: region))
         }
         let otherByteCount: Int = stored[.lifecycle].count + stored[.cors].count + stored[.accessControlList].count

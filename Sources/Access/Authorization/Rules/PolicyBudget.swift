@@ -1,17 +1,17 @@
 package import AccessPolicy
-import IAM
 import Synchronization
 
-/// Bounds what an account's large policies cost beyond the caches: the time that event loops spend compiling them, and the memory
+/// Bounds what an account's large policies cost beyond the caches: the time spent compiling them, and the memory
 /// of those that slow requests still hold after their eviction.
 package final class PolicyBudget: Sendable {
-    /// So much text is compiled for a request even if its account has exhausted the budget.
+    /// So much text is compiled for a request at once, even if its account has exhausted the budget.
     static let freeByteCount = 2 << 10
-    /// A request that compiles or evaluates more text can take milliseconds for that.
+    /// A request that evaluates more text can take milliseconds for that.
     static let costlyByteCount = 16 << 10
-    /// Compiling may take a tenth of the time, and one second at a stretch.
-    private static let timeFactor = 10
-    private static let debtMax = Duration.seconds(10)
+    /// Compiling may take a quarter of the time, and one second at a stretch.
+    private static let timeFactor = 4
+    private static let debtMax = Duration.seconds(4)
+    private static let waitingCountMax = 1024
 
     private struct Held: Sendable {
         weak var policy: Policy?
@@ -27,14 +27,39 @@ package final class PolicyBudget: Sendable {
 
     private let byteCountMax: Int
     private let accounts = Mutex<[String: Account]>([:])
+    private let workers = AccountWorkers()
 
     /// - Parameter byteCountMax: for each account. It must exceed what the caches hold.
     package init(byteCountMax: Int) { self.byteCountMax = byteCountMax }
 
-    package func isExhausted(by name: String, at now: ContinuousClock.Instant = .now) -> Bool {
+    /// Does the work away from the event loops, as soon as the account's share of the time allows.
+    /// - Throws: `refusal` if too much of the account's work is waiting already.
+    func run<Value: Sendable, Failure: Error>(
+        for name: String, refusal: Failure, _ work: @escaping @Sendable () throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
+        let worker = workers[name]
+        guard worker.turn.waitingCount < Self.waitingCountMax else { throw refusal }
+        await worker.turn.lock()
+        defer { worker.turn.unlock() }
+        await worker.pause(for: pause(of: name))
+        return try await worker.run { [self] () throws(Failure) -> Value in
+            let start = ContinuousClock.now
+            // Nothing takes longer, unless the process was held up.
+            defer { charge(min(start.duration(to: .now), .seconds(1)), to: name) }
+            return try work()
+        }
+    }
+
+    /// How long the account must wait before it compiles again.
+    package func pause(of name: String, at now: ContinuousClock.Instant = .now) -> Duration {
+        let paidAt = accounts.withLock { $0[name]?.paidAt }
+        return max(.zero, now.duration(to: paidAt ?? now) - Self.debtMax)
+    }
+
+    /// Whether the account holds too many compiled policies.
+    package func isExhausted(by name: String) -> Bool {
         accounts.withLock { accounts in
             guard var account = accounts[name] else { return false }
-            if let paidAt = account.paidAt, paidAt > now + Self.debtMax { return true }
             guard account.byteCount > byteCountMax else { return false }
             account.held.removeAll { $0.policy == nil }
             account.byteCount = account.held.reduce(0) { $0 + $1.byteCount }
@@ -60,34 +85,8 @@ package final class PolicyBudget: Sendable {
     }
 }
 
-/// Charges the lookup of one caller to its account.
-final class CallerMeter: PolicyMeter {
-    /// No policy takes longer, unless the process was held up.
-    private static let timeMax = Duration.milliseconds(5)
-
-    private let budget: PolicyBudget
-    private let account: String
-    private let progress = Mutex<(byteCount: Int, start: ContinuousClock.Instant)>((0, .now))
-
-    init(_ budget: PolicyBudget, account: String) { (self.budget, self.account) = (budget, account) }
-
-    func willCompile(byteCount: Int) throws(IAMError) {
-        let total = progress.withLock { progress in
-            progress = (progress.byteCount + byteCount, .now)
-            return progress.byteCount
-        }
-        if total > PolicyBudget.freeByteCount, budget.isExhausted(by: account) { throw IAMError(S3Error.policiesTooCostly) }
-    }
-
-    func didCompile(_ policy: Policy) {
-        budget.charge(policy, to: account)
-        let (total, start) = progress.withLock { $0 }
-        if total > PolicyBudget.costlyByteCount { budget.charge(min(start.duration(to: .now), Self.timeMax), to: account) }
-    }
-}
-
 extension S3Error {
-    static let policiesTooCostly = S3Error(
+    package static let policiesTooCostly = S3Error(
         "SlowDown", .serviceUnavailable, "The account uses too many large policies at once. Please reduce your request rate.",
         headers: [Detail("Retry-After", "1")])
 }

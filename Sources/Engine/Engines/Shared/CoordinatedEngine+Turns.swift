@@ -60,6 +60,8 @@ extension CoordinatedEngine {
         let snapshot = try publication.view().snapshot
         var operation = MetadataOperation(opID: 0, timestamp: time.now, payload: payload)
         operation.cause = payload.cause
+        // Only writes depend on them, and a new state machine would have to read each record.
+        operation.cause?.grounds = nil
         do throws(MetadataStoreFailure) {
             var machine = try MetadataStateMachine(loading: snapshot)
             machine.coordinates = true

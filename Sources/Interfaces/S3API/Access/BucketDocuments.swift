@@ -107,13 +107,7 @@ extension S3Operations {
         _ block: PublicAccessBlock?, _ request: S3Request, status: HTTPResponseStatus
     ) async throws(S3Error) -> HTTPResponse {
         try checkAccount(request)
-        let owner = request.identity.owner
-        let change = AccessChange(key: PublicAccessBlock.recordKey(account: owner), value: block.map { [$0.rawValue] })
-        try await access.repeating(request.facts) { _ throws(S3Error) in
-            let records = try await newestAccessRecords()
-            // A change makes requests of the account's users begin anew.
-            guard records.publicAccessBlock(of: owner) != block else { return }
-            try await engine.write(engine.changeAccess([change], of: AccessOwner(change.key), in: records), for: request.facts)
+        try await access.repeating(request.facts) { facts throws(S3Error) in try await access.setAccountBlock(block, by: facts)
         }
         return HTTPResponse(status: status, headers: [:])
     }

@@ -28,8 +28,10 @@ extension S3Service {
         let fields = try await body.fields()
         // Who signed it may have been made on another node a moment ago.
         try await engine.awaitNewest()
-        let admitted = try AdmittedRequest(
-            fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
+        let admitted = try await authority.loadingCaller { () throws(S3Error) in
+            try AdmittedRequest(
+                fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
+        }
         if await request.room?.admit(as: admitted.request.identity.owner.canonicalID) == false { throw .beyondShare }
         return try await authority.inTurn(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
             () async throws(S3Error) -> HTTPResponse in

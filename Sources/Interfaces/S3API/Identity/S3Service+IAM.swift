@@ -89,12 +89,12 @@ extension S3Service {
             ).identity
         }
         let identity: S3Identity
-        do throws(S3Error) { identity = try verify() } catch {
+        do throws(S3Error) { identity = try await authority.loadingCaller(verify) } catch {
             // The key may have been made on another node a moment ago, or made anew with another secret. Whether a key that is
             // known here has ended there shows when the call is performed.
             guard error.isUnknownCredential || error.code == "SignatureDoesNotMatch" else { throw error }
             try await engine.awaitNewest()
-            identity = try verify()
+            identity = try await authority.loadingCaller(verify)
         }
         let fields = S3Query(items: target.query.items + (try S3Target.parseQuery(form[...]).items))
         let action = fields.string("Action") ?? ""

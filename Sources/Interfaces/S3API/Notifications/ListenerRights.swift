@@ -54,7 +54,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// - Returns: those of the changes that the caller may hear of.
     /// - Throws: when the caller may not listen any more, or that cannot be found out.
     mutating func permitted(_ changes: [ListedChange]) async throws(S3Error) -> [(change: ListedChange, bucket: BucketInfo)] {
-        try access.credentials.requireValid(request.identity)
+        try await access.credentials.requireValid(request.identity)
         if !isDecisionCurrent {
             do throws(S3Error) { try await decide() } catch {
                 guard error.code == "NoSuchBucket" else { throw error }

@@ -20,7 +20,9 @@ extension S3Operations {
         do throws(EngineError) {
             var creation = CreateBucket(
                 name: request.bucket, owner: request.identity.owner, location: location, documents: documents)
-            if engine.canStore(.allowances) { creation.cause = ChangeCause(actor: creation.owner.canonicalID) }
+            if engine.canStore(.allowances) {
+                creation.cause = ChangeCause(actor: creation.owner.canonicalID, grounds: request.facts.right?.grounds)
+            }
             if request.facts.enablesLock { try await createLockedBucket(creation) } else { try await engine.write(creation) }
         } catch {
             // Success must not suggest a lock that the bucket does not have.
@@ -38,7 +40,7 @@ extension S3Operations {
         let owner = tagging.identity.owner
         // Those of a bucket without documents: the caller's own policies decide.
         let rules = access.rules(of: BucketRight(bucketOwner: owner))
-        guard rules.admits(try access.renewed(tagging), to: tagging.bucket, of: owner) else {
+        guard rules.admits(tagging, to: tagging.bucket, of: owner) else {
             // Terraform looks for AWS's words, and then sets the tags by PutBucketTagging instead.
             throw .accessDenied(
                 "User: \(tagging.identity.principal.arn ?? "anonymous") is not authorized to perform: s3:TagResource on "

@@ -147,7 +147,7 @@ extension S3Operations {
         var offset = range.lowerBound + UInt64(first.readableBytes)
         var pieceByteCountMax = try await writer.write(first)
         while offset < range.upperBound {
-            try access.credentials.requireValid(identity)
+            try await access.credentials.requireValid(identity)
             let piece = try await nextPiece(of: reader, in: range, at: offset, pieceByteCountMax, for: identity)
             offset += UInt64(piece.readableBytes)
             pieceByteCountMax = try await writer.write(piece)

@@ -110,21 +110,38 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
             }
             return try reply(to: consume admitted, call)
-        } catch {
-            // The key may have been made on another node a moment ago.
-            guard !call.isNewest, error.isUnknownCredential else {
-                return .now(response(.failure(error), call))
+        } catch { return reply(to: call, refusedWith: error) }
+    }
+
+    /// Begins again if the caller only has to be loaded, or may be known in a newer state.
+    @inline(never)
+    private func reply(to call: S3Call, refusedWith refusal: S3Error) -> HTTPReply {
+        if refusal.isColdCaller {
+            guard call.loadCount < IAMStore<Engine>.loadCountMax else {
+                return .now(response(.failure(.policiesTooCostly), call))
             }
-            return .promised { [self, call] promise in
-                engine.awaitRead(.linearizable) { result in
-                    promise.complete { [self] in
-                        var call = call
-                        call.isNewest = true
-                        do throws(EngineError) { _ = try result.get() } catch {
-                            return .now(response(.failure(S3Error(error)), call))
-                        }
-                        return reply(to: call)
+            return .promised { [self] promise in
+                Task {
+                    var call = call
+                    call.loadCount += 1
+                    do throws(S3Error) {
+                        let caller = try await iam.loadCaller(after: refusal, nowMilliseconds: configuration.clock())
+                        promise.complete { [self, call] in withExtendedLifetime(caller) { reply(to: call) } }
+                    } catch { promise.complete { [self, call] in reply(to: call, refusedWith: error) } }
+                }
+            }
+        }
+        // The key may have been made on another node a moment ago.
+        guard !call.isNewest, refusal.isUnknownCredential else { return .now(response(.failure(refusal), call)) }
+        return .promised { [self] promise in
+            engine.awaitRead(.linearizable) { result in
+                promise.complete { [self] in
+                    var call = call
+                    call.isNewest = true
+                    do throws(EngineError) { _ = try result.get() } catch {
+                        return .now(response(.failure(S3Error(error)), call))
                     }
+                    return reply(to: call)
                 }
             }
         }
@@ -188,7 +205,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                         // As long as it takes, the caller's rights may go.
                         let document = try await request.body.collect(upTo: AdmittedRequest.documentByteCountMax)
                         request.body = .collected(document.bytes, document.digests)
-                        try authority.credentials.requireValid(request.identity)
+                        try await authority.credentials.requireValid(request.identity)
                         request.facts = try await operations.access.decidedAgain(request.facts)
                     }
                     let answer = try await perform(request)
@@ -291,8 +308,6 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
         var request = request
         request.facts.admit(try await operations.access.right(of: request.facts))
-        // What the operation decides itself, it decides by the same policies.
-        request.facts = try operations.access.renewed(request.facts)
         do throws(S3Error) { return try await operations.perform(request) } catch {
             return try await retry(request, after: error, countLeft: countLeft - 1)
         }
@@ -435,6 +450,8 @@ private struct S3Call: Sendable {
     var routed: RoutedOperation?
     /// This node has a state of the cluster that was the newest after the request had come.
     var isNewest = false
+    /// How often its caller was cold.
+    var loadCount: UInt8 = 0
     /// What a browser is told of its page's right to see the answer.
     var crossOriginHeaders = HTTPResponseHeaders()
     /// Ends when the response's head is ready, so a slow download holds none.

@@ -90,7 +90,7 @@ extension ObjectOperations {
             let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 var piece: ByteBuffer? = first
                 while let bytes = piece {
-                    try access.credentials.requireValid(request.identity)
+                    try await access.credentials.requireValid(request.identity)
                     if bytes.readableBytes > 0 {
                         hasher = try await append(bytes, to: writer, hasher, request, on: body.eventLoop)
                     }
@@ -118,7 +118,7 @@ extension ObjectOperations {
 
     /// Decides once more, because reading from the client may have taken long, and the caller's keys or a policy may be gone.
     private func afterBody(of request: ClientRequest) async throws(S3Error) -> ClientRequest {
-        try access.credentials.requireValid(request.identity)
+        try await access.credentials.requireValid(request.identity)
         return request.isDecidedByPolicies ? try await access.decidedAgain(request) : request
     }
 
@@ -169,7 +169,7 @@ extension ObjectOperations {
         if let cipher { writer = EncryptingWriter(writer, cipher, part: part) }
         do throws(S3Error) {
             try await write(writer)
-            try access.credentials.requireValid(request.identity)
+            try await access.credentials.requireValid(request.identity)
             return try await inTurn(of: request.identity) { [writer] () async throws(S3Error) -> StoredBody in
                 try await request.answering { () async throws(EngineError) in try await writer.finish() }
             }

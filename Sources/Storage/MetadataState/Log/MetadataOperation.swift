@@ -62,8 +62,24 @@ extension MetadataOperation.Payload {
     package var cause: ChangeCause? {
         switch self {
         case .change(let change): change.cause
-        case .batchOps(let changes), .transaction(let changes): changes.lazy.compactMap { $0.cause }.first
+        case .batchOps(let changes): changes.lazy.compactMap { $0.cause }.first
+        case .transaction(let changes): Self.cause(ofAll: changes)
         }
+    }
+
+    /// The changes of a transaction are decided one by one, so their grounds can differ.
+    private static func cause(ofAll changes: [MetadataChange]) -> ChangeCause? {
+        var first: ChangeCause?
+        var all: AccessGrounds?
+        for change in changes {
+            guard let cause = change.cause else { continue }
+            first = first ?? cause
+            guard let grounds = cause.grounds else { continue }
+            all = all ?? grounds
+            if all?.add(grounds) == false { break }
+        }
+        if let all { first?.grounds = all }
+        return first
     }
 
     /// A record of one of its changes is to name a stored body.
@@ -124,6 +140,7 @@ extension MetadataChange {
     fileprivate var cause: ChangeCause? {
         switch self {
         case .createBucket(let request): request.cause
+        case .changeAccess(let request): request.cause
         case .grantLease(let request): request.cause
         case .revokeLease(let request): request.cause
         default: bucket?.cause

@@ -69,11 +69,12 @@ struct OperationDecoder: ~Escapable {
         let code = try readUInt8()
         let hasRequest = code & MetadataOperation.requestFlag != 0
         let flags: UInt8 = hasRequest ? MetadataOperation.requestFlag | MetadataOperation.accountFlag : 0
-        guard let means = ChangeCause.Means(rawValue: code & ~flags) else {
+        guard let means = ChangeCause.Means(rawValue: code & ~(flags | MetadataOperation.groundsFlag)) else {
             throw DecodingError("a change has an unknown cause")
         }
         var cause = ChangeCause(actor: try readText(), means: means)
         if hasRequest { cause.request = try readAttempt(hasAccount: code & MetadataOperation.accountFlag != 0) }
+        if code & MetadataOperation.groundsFlag != 0 { cause.grounds = try AccessGrounds(from: &self) }
         return cause
     }
 

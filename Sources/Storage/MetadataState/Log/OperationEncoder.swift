@@ -12,6 +12,8 @@ extension MetadataOperation {
     package static let requestFlag: UInt8 = 128
     /// Beside `requestFlag`: the attempt's account and user follow it.
     package static let accountFlag: UInt8 = 64
+    /// In the same byte: the cause ends with `AccessGrounds`.
+    package static let groundsFlag: UInt8 = 32
     /// No body has more holders.
     package static let bodyHolderCountMax = 255
     /// Layout version, type, opID, timestamp.
@@ -30,6 +32,7 @@ extension MetadataOperation {
             if let request = cause.request {
                 code |= request.account == nil ? Self.requestFlag : Self.requestFlag | Self.accountFlag
             }
+            if case .some = cause.grounds { code |= Self.groundsFlag }
             encoder.bytes.append(code)
             encoder.write(cause.actor)
             if let request = cause.request {
@@ -39,6 +42,7 @@ extension MetadataOperation {
                     encoder.write(request.user)
                 }
             }
+            cause.grounds?.encode(to: &encoder)
         }
         if !bodyHolders.isEmpty || cause != nil {
             precondition(bodyHolders.count <= Self.bodyHolderCountMax, "a body with more holders than nodes")

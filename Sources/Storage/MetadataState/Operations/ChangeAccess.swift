@@ -6,6 +6,10 @@ package struct ChangeAccess: Hashable, Sendable {
     package var changes: [AccessChange]
     /// If set, `expected` is the version of this account's scope, and other accounts' records cannot be changed.
     package var owner: AccessOwner?
+    /// Appends the values to the stored ones, whatever version the records have. Needs an owner.
+    package var appends = false
+    /// It travels as the operation's (`MetadataOperation.cause`).
+    package var cause: ChangeCause?
 
     package init(expected: CommitPosition?, changes: [AccessChange], owner: AccessOwner? = nil) {
         self.owner = owner
@@ -28,7 +32,7 @@ extension ChangeAccess: LoggedRequest {
 
     func encode(to encoder: inout OperationEncoder) {
         let flags: UInt8 = (expected == nil ? 0 : 1) | (owner == nil ? 0 : 2)
-        encoder.writeInteger(flags)
+        encoder.writeInteger(appends ? flags | 4 : flags)
         if let expected { encoder.write(expected) }
         if let owner { encoder.writeInteger(owner.rawValue) }
         encoder.writeInteger(UInt32(changes.count))
@@ -41,8 +45,9 @@ extension ChangeAccess: LoggedRequest {
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         let flags = try decoder.readUInt8()
-        guard flags < 4 else { throw DecodingError("a change of access records has unknown flags") }
+        guard flags < 4 || flags == 6 else { throw DecodingError("a change of access records has unknown flags") }
         self.init(expected: nil, changes: [])
+        appends = flags & 4 != 0
         if flags & 1 != 0 { expected = try decoder.readPosition() }
         if flags & 2 != 0 { owner = AccessOwner(rawValue: try decoder.readUInt64()) }
         for _ in 0..<(try decoder.readCount(elementByteCountMin: 5)) {

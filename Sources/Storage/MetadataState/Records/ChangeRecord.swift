@@ -22,9 +22,29 @@ package struct ChangeCause: Hashable, Sendable {
     package var actor: String
     package var means: Means
     /// Set if the client may repeat the write. The change feed does not keep it. Needs `ClusterVersion.coordination`.
-    package var request: RequestAttempt?
+    package var request: RequestAttempt? {
+        get { if case .both(let request, _)? = conditions { request } else { nil } }
+        set { conditions = Conditions(newValue, grounds) }
+    }
+    /// What the actor's right rests on. The change feed does not keep it either.
+    package var grounds: AccessGrounds? {
+        get { if case .both(_, let grounds)? = conditions { grounds } else { nil } }
+        set { conditions = Conditions(request, newValue) }
+    }
+    private var conditions: Conditions?
 
-    package init(actor: String, means: Means = .put) {
+    /// One reference, because every request has room for a cause and few have either.
+    private indirect enum Conditions: Hashable, Sendable {
+        case both(RequestAttempt?, AccessGrounds?)
+
+        init?(_ request: RequestAttempt?, _ grounds: AccessGrounds?) {
+            if case (nil, nil) = (request, grounds) { return nil }
+            self = .both(request, grounds)
+        }
+    }
+
+    package init(actor: String, means: Means = .put, grounds: AccessGrounds? = nil) {
+        conditions = Conditions(nil, grounds)
         self.actor = actor
         self.means = means
     }

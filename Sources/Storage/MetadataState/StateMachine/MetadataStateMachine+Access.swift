@@ -1,16 +1,42 @@
 import KeyValueStore
 
 extension MetadataStateMachine {
+    private static let fingerprintCountMax = 1 << 16
+
+    @inline(never)
+    mutating func stillHas(
+        _ grounds: AccessGrounds, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> Bool {
+        if accessFingerprints.count > Self.fingerprintCountMax { accessFingerprints = [:] }
+        for record in grounds.lists.joined() {
+            // By bytes, as in the store: strings with different bytes can be equal.
+            let key = KeySchema.access(record.key)
+            if accessFingerprints[key] == nil {
+                let stored = try writer.read(key, in: KeySchema.system, AccessRecord.decode)
+                accessFingerprints[key] = stored.map { AccessGrounds.fingerprint(of: $0.record) } ?? 0
+            }
+            if accessFingerprints[key] != record.fingerprint { return false }
+        }
+        return true
+    }
+
     /// Changes access records, if they are still those that the changes were made for.
     mutating func changeAccess(
         _ request: ChangeAccess, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
         let scope = request.owner.map { AccessScope($0) } ?? .all
-        guard request.expected == access?.record.versions[scope] else { throw .refused(EngineError.accessChanged) }
+        guard request.appends || request.expected == access?.record.versions[scope] else {
+            throw .refused(EngineError.accessChanged)
+        }
         guard request.changes.count <= AccessLimits.changeCountMax,
             Set(request.changes.map(\.key)).count == request.changes.count
         else { throw .refused(.invalidArgument, "too many changes, or two of the same record") }
+        var request = request
+        for (place, change) in request.changes.enumerated() where request.appends {
+            let stored = try writer.read(KeySchema.access(change.key), in: KeySchema.system, AccessRecord.decode)
+            request.changes[place].value?.insert(contentsOf: stored?.record ?? [], at: 0)
+        }
         var concerned = request.owner ?? .cluster
         var old: [StateDigest?] = []
         var byteCount = access?.record.byteCount ?? 0
@@ -37,6 +63,7 @@ extension MetadataStateMachine {
 
         for (change, old) in zip(request.changes, old) {
             let key = KeySchema.access(change.key)
+            accessFingerprints[key] = nil
             if let value = change.value {
                 writer.put(AccessRecord.encode(value), for: key, in: KeySchema.system, replacing: old)
             } else if let old {

@@ -28,6 +28,8 @@ package struct MetadataStateMachine {
     var bucketCache = BucketCache()
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
+    /// A cache for checking `AccessGrounds`, whose records can be large.
+    var accessFingerprints: [[UInt8]: UInt64] = [:]
     var feed: FeedState
     /// Whether quotas count metadata. The first quota at `ClusterVersion.tenants` turns it on for good.
     var isMetering: Bool
@@ -156,7 +158,9 @@ package struct MetadataStateMachine {
                 // A small state needs no further step.
                 _ = try countExternalBodies(&writer)
             }
-            guard let attempt = operation.cause?.request else { return nil }
+            guard let cause = operation.cause else { return nil }
+            if let grounds = cause.grounds, try !stillHas(grounds, writer) { return EngineError.accessChanged }
+            guard let attempt = cause.request else { return nil }
             return try refusal(of: attempt, operation, writer)
         } catch { throw Self.failure(error) }
     }
@@ -175,7 +179,7 @@ package struct MetadataStateMachine {
         do throws(ApplyStop) {
             switch operation.payload {
             case .change(let change):
-                try releaseBody(namedBy: change, &writer, &effects)
+                if !change.keepsBody(after: refusal) { try releaseBody(namedBy: change, &writer, &effects) }
                 return .change(.failure(refusal))
             case .batchOps(let changes), .transaction(let changes):
                 for change in changes { try releaseBody(namedBy: change, &writer, &effects) }

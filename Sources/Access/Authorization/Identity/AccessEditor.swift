@@ -1,0 +1,109 @@
+import Engines
+import MetadataState
+
+/// Writes changes of the access records, so that each one gets through however busy its account is.
+///
+/// A change is refused if the account's records have changed since it was decided. A follower would always lose that race against a
+/// busy leader. An editor that has lost therefore joins the account's `EditorQueue`, and all editors take turns until that is empty.
+final class AccessEditor<Engine: ObjectEngine>: Sendable {
+    struct Edit<Answer> {
+        var answer: Answer
+        var changes: [AccessChange] = []
+        /// Of the caller's right, which may rest on another account's records.
+        var grounds: AccessGrounds?
+    }
+
+    /// The first of a queue loses at most once to each editor that joins it.
+    private static var attemptCountMax: Int { 256 }
+    /// If the first of a queue does nothing for so long, its node has probably stopped.
+    private static var patience: Duration { .seconds(3) }
+
+    private let engine: Engine
+    private let ticket = (0..<EditorQueue.ticketByteCount).map { _ in UInt8.random(in: .min ... .max) }
+    private let workers = AccountWorkers()
+
+    init(_ engine: Engine) { self.engine = engine }
+
+    /// Writes what is decided on the newest records, and decides again if the owner's have changed by then.
+    /// - Parameter isUrgent: it goes ahead of the changes that wait on this node.
+    /// - Throws: `.accessChanged` if it gives up.
+    func edit<Answer>(
+        recordsOf owner: AccessOwner, isUrgent: Bool, _ decide: (AccessRecords) async -> Edit<Answer>
+    ) async throws(EngineError) -> Answer {
+        _ = try await engine.awaitRead(.linearizable)
+        var decided = engine.accessRecords
+        var edit = await decide(decided)
+        if edit.changes.isEmpty { return edit.answer }
+        // Changes of one node that share a version would only refuse each other.
+        let scope: AccessOwner = engine.canStore(.accessScopes) ? owner : .cluster
+        let worker = workers[scope.name]
+        await worker.turn.lock(isUrgent: isUrgent)
+        defer { worker.turn.unlock() }
+        for attempt in 0..<Self.attemptCountMax {
+            // This node has applied the change that was faster, so there is no need to ask the leader.
+            let records = try await awaitTurn(of: scope, hasLost: attempt > 1 && scope != .cluster, worker)
+            if attempt > 0 || records.version != decided.version {
+                decided = records
+                edit = await decide(records)
+            }
+            let changes = edit.changes + EditorQueue(of: scope, in: records).advancing
+            if changes.isEmpty { return edit.answer }
+            var request = engine.changeAccess(changes, of: owner, in: records)
+            if request.owner != nil, let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
+            if try await write(request) { return edit.answer }
+        }
+        throw EngineError.accessChanged
+    }
+
+    /// - Returns: records in which the queue is empty, or has this editor first.
+    private func awaitTurn(
+        of owner: AccessOwner, hasLost: Bool, _ worker: AccountWorker
+    ) async throws(EngineError) -> AccessRecords {
+        var seen: (version: CommitPosition?, time: ContinuousClock.Instant) = (nil, .now)
+        while true {
+            let records = engine.accessRecords
+            let queue = EditorQueue(of: owner, in: records)
+            if queue.tickets.isEmpty ? !hasLost : queue.tickets[0] == ticket { return records }
+            let version = records.versions?[AccessScope(owner)]
+            if version != seen.version { seen = (version, .now) }
+            if !queue.tickets.contains(ticket) {
+                var joining = ChangeAccess(expected: nil, changes: [AccessChange(key: queue.key, value: ticket)], owner: owner)
+                joining.appends = true
+                try await engine.write(joining)
+            } else if seen.time.duration(to: .now) > Self.patience {
+                _ = try await write(engine.changeAccess(queue.advancing, of: owner, in: records))
+            } else {
+                await worker.pause(for: .milliseconds(2))
+            }
+        }
+    }
+
+    /// - Returns: whether the records were still as expected.
+    private func write(_ request: ChangeAccess) async throws(EngineError) -> Bool {
+        do throws(EngineError) { try await engine.write(request) } catch {
+            guard error.code == .accessChanged else { throw error }
+            return false
+        }
+        return true
+    }
+}
+
+/// The editors that wait to change an account's records. It only orders them: versions keep their changes correct.
+private struct EditorQueue {
+    static let ticketByteCount = 8
+
+    let key: String
+    let tickets: [[UInt8]]
+
+    init(of owner: AccessOwner, in records: AccessRecords) {
+        key = owner.name + "/editors"
+        let (bytes, size) = (records[key] ?? [], Self.ticketByteCount)
+        tickets = stride(from: 0, to: bytes.count, by: size).map { Array(bytes[$0...].prefix(size)) }
+    }
+
+    /// Removes the first, if there is one.
+    var advancing: [AccessChange] {
+        if tickets.isEmpty { return [] }
+        return [AccessChange(key: key, value: tickets.count == 1 ? nil : Array(tickets.dropFirst().joined()))]
+    }
+}
