@@ -8,9 +8,12 @@ package final class AccountTurns: Sendable {
         fileprivate let turns: AccountTurns
         fileprivate let account: String
 
+        /// Whether another account is active.
+        package var hasNeighbours: Bool { turns.gate.isShared(by: account, alias: turns.aliases[account] ?? "") }
+
         /// - Returns: nil if no turn is needed, because the task has one or no other account is active.
         package func take() async -> Turn? {
-            guard !AccountTurns.isInTurn.get(), turns.gate.isShared(by: account, alias: turns.aliases[account] ?? "") else {
+            guard !AccountTurns.isInTurn.get(), hasNeighbours else {
                 return nil
             }
             let ticket: Queue.Ticket = await withCheckedContinuation { turns.enter($0, of: account) }

@@ -1,7 +1,6 @@
 import Authorization
 import Fairness
 import GRPCServer
-import MetadataState
 import SharedOperations
 import Synchronization
 
@@ -38,7 +37,7 @@ extension MetadataService {
         guard let turns = objects.turns else { return methods }
         return methods.mapValues { method in
             method.wrappingCostlyCalls { [self] (context: GRPCContext, answer: GRPCMethod.Answer) in
-                let line = turns.line(of: (try? caller(context))?.identity.owner.canonicalID ?? "")
+                let line = turns.line(of: account(of: context) ?? "")
                 return try await line.run { (hasWaited: Bool) async throws -> GRPCEncodedMessage in
                     if hasWaited { await context.peer.makeWay() }
                     if Task.isCancelled { throw GRPCStatus.cancelled }

@@ -6,6 +6,7 @@ import HTTP1Server
 import Logging
 import MetadataState
 import NIOHPACK
+import SharedOperations
 import SwiftProtobuf
 import Telemetry
 import TextFormats
@@ -69,10 +70,15 @@ extension MetadataService {
             do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
             var writer = writer
             writer.refusal = { [authority, identity] in
+                CallTurn.end()
                 do throws(S3Error) { try await authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
                 return nil
             }
-            try await respond(message, context, writer)
+            let turn = objects.line(of: identity).map { CallTurn(in: $0, of: context.peer) }
+            try await CallTurn.current.withValue(turn) { [writer] in
+                defer { CallTurn.end() }
+                try await respond(message, context, writer)
+            }
         }
     }
 

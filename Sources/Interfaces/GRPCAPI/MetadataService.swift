@@ -34,7 +34,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
         try GRPCService(
             name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
             account: { [self] context in account(of: context) },
-            methods: [
+            methods: takingTurns([
                 "CreateBucket": .unary(createBucket),
                 "DeleteBucket": .unary(deleteBucket),
                 "GetBucket": .unary(getBucket),
@@ -66,7 +66,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
                 "RevokeLease": .unary(revokeLease),
                 "GetLease": GRPCMethod.unary(getLease).reserving(Self.pageByteCount).costly,
                 "GetFeatures": .unary(getFeatures),
-            ])
+            ]))
     }
 
     /// At least the state that was read or written.

@@ -42,7 +42,7 @@ extension MetadataService {
         for (index, operation) in message.operations.enumerated() {
             place = index
             // Many decisions take long, and other requests wait.
-            if index % 50 == 49 || steps.last?.request.isCostlyToDecide == true { await Task.yield() }
+            if index % 50 == 49 || steps.last?.request.isCostlyToDecide == true { await caller.context.peer.makeWay() }
             var step = try Step(operation, by: caller)
             if let right = access.rightAtHand(of: step.request) {
                 step.request.admit(right)
@@ -64,11 +64,11 @@ extension MetadataService {
                 }
                 return steps
             }
-        ) { steps throws(S3Error) in try await commit(steps, contents, &place) }
+        ) { steps throws(S3Error) in try await commit(steps, contents, from: caller.context.peer, &place) }
     }
 
     private func commit(
-        _ steps: [Step], _ contents: [PutContent], _ place: inout Int?
+        _ steps: [Step], _ contents: [PutContent], from peer: GRPCPeer, _ place: inout Int?
     ) async throws(S3Error) -> Committed {
         var contents = contents[...]
         var changes: [MetadataChange] = []
@@ -77,6 +77,7 @@ extension MetadataService {
         var written = Set<ObjectName>(minimumCapacity: steps.count)
         for (index, step) in steps.enumerated() {
             place = index
+            if index % 50 == 49 { await peer.makeWay() }
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
             let looking = try await looking(for: step)
             if looking.request.right?.dependsOnObject == true {

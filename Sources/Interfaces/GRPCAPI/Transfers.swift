@@ -1,6 +1,7 @@
 import Authorization
 import Encryption
 import Engines
+import Fairness
 import FoundationEssentials
 import GRPCServer
 import HTTP1Server
@@ -42,7 +43,8 @@ extension MetadataService {
         _ messages: GRPCRequestReader<Request>, _ context: GRPCContext, _ data: @escaping @Sendable (Request) -> Data?
     ) -> UploadedBody<Request> {
         UploadedBody(
-            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: context.peer.eventLoop)
+            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: context.peer.eventLoop,
+            line: objects.turns?.line(of: account(of: context) ?? ""))
     }
 
     func downloadObject(
@@ -128,6 +130,7 @@ struct UploadedBody<Request: Message>: S3BodyStream {
     let limits: S3Limits
     let hashing: S3HashingPool
     let eventLoop: any EventLoop
+    let line: AccountTurns.Line?
     let shared = Shared()
 
     var declaredByteCount: UInt64? { nil }
@@ -164,7 +167,9 @@ struct UploadedBody<Request: Message>: S3BodyStream {
             if state.gathered.readableBytes < limits.offloadedHashByteCountMin { return piece }
         }
         do { if let job = state.job.take() { state.hasher = try await job.get() } } catch { throw .stopping }
+        let turn = piece == nil ? nil : await line?.take()
         let hash = { @Sendable [hasher = state.hasher, bytes = exchange(&state.gathered, with: ByteBuffer())] in
+            defer { turn?.end() }
             var hasher = hasher
             hasher.update(bytes)
             return hasher

@@ -14,6 +14,7 @@ extension MetadataService {
     ) async throws(GRPCStatus) {
         var watcher: Watcher<Engine>
         var changes: ListChanges
+        try await CallTurn.take()
         do throws(S3Error) {
             watcher = try Watcher(message, context, self)
             // After it this node has every change that any node has told.
@@ -32,6 +33,7 @@ extension MetadataService {
                 (changes.after, changes.history) = (now.end, now.history)
             }
         } catch { throw GRPCStatus(error) }
+        CallTurn.end()
 
         let interval =
             message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : UInt64(max(100, message.progressIntervalMs))
@@ -48,6 +50,7 @@ extension MetadataService {
             let missing = watcher.missingBucket
             var stretches = try await keepNextChanges(
                 changes, mayShare: isAtEnd && missing == nil, withBodies: message.withBodies)
+            try await CallTurn.take()
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
             let count =
@@ -70,6 +73,7 @@ extension MetadataService {
                 written = .now
             }
             (changes.after, changes.history, isAtEnd) = (end, last.history, last.isLast)
+            CallTurn.end()
             KeptMemory.current.get()?.release()
             guard !Task.isCancelled else { throw .cancelled }
             guard isAtEnd else { continue }
@@ -101,6 +105,8 @@ extension MetadataService {
             return changes
         }
         try await KeptMemory.reserve(Self.pageByteCount, ifCancelled: GRPCStatus.cancelled)
+        try await CallTurn.take()
+        defer { CallTurn.end() }
         let page: ListChangesPage
         do throws(EngineError) { page = try await engine.listChanges(request) } catch {
             guard error.code == .changesExpired,
@@ -203,6 +209,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
             }
             if message.readableBytes > MetadataService<Engine>.fullMessageByteCount {
                 try await writer.write(try stretch.finish(&message, at: stretch.end))
+                try await CallTurn.take()
             }
         }
         return count
@@ -217,6 +224,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
             var rest = try stretch.visible(after: position, sight)[...]
             count += rest.count
             while !rest.isEmpty {
+                try await CallTurn.take()
                 var message = RPCWatchResponse()
                 do throws(S3Error) {
                     for version in try await service.versions(madeBy: rest) {
