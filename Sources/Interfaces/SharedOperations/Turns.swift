@@ -15,7 +15,7 @@ extension ObjectOperations {
                 if Task.isCancelled {
                     throw S3Error("RequestTimeout", .badRequest, "The client left while its request waited.")
                 }
-                try access.credentials.requireValid(identity)
+                try await access.credentials.requireValid(identity)
             }
             return try await step()
         }

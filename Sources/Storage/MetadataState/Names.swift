@@ -76,6 +76,8 @@ package struct BucketReference: Hashable, Sendable {
     /// After `.accessChanged` a single change's stored body stays with its proposer, who must name it again or discard it.
     /// Needs `StoredFeature.accessScopes`.
     package var keepsBody = false
+    /// The `requiredOwner` is admitted whatever documents the bucket has. Needs `StoredFeature.accessScopes`.
+    package var ignoresDocuments = false
     /// Whose records `access` is the version of. Anything but `.all` needs `StoredFeature.accessScopes`.
     package var scope = AccessScope.all
     /// What the change feed says of a change in the bucket. `nil`: its owner made it. It travels as the operation's (`MetadataOperation.cause`).

@@ -33,7 +33,15 @@ extension S3Operations {
     }
 
     func deleteBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await store(.policy, [], request, status: .noContent)
+        var bucket = try request.bucketReference()
+        let caller = request.identity.owner.canonicalID
+        // No document can forbid this to the owner's root user, so a guest must not prevent it by changing them all the time.
+        if request.identity.isRoot, caller == request.facts.bucketOwner.canonicalID, engine.canStore(.accessScopes) {
+            bucket = BucketReference(name: bucket.name, requiredOwner: caller)
+            bucket.ignoresDocuments = true
+        }
+        try await engine.write(SetBucketDocument(bucket: bucket, kind: .policy, bytes: []), for: request.facts)
+        return HTTPResponse(status: .noContent, headers: [:])
     }
 
     func getBucketPolicyStatus(_ request: S3Request) async throws(S3Error) -> HTTPResponse {

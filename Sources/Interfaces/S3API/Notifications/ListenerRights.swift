@@ -58,7 +58,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
         if !isDecisionCurrent {
             do throws(S3Error) { try await decide() } catch {
                 guard error.code == "NoSuchBucket" else { throw error }
-                request = try access.renewed(request)
+                request = try await access.renewed(request)
             }
         }
         for name in Set(changes.map(\.record.bucket)) { try await lookUp(name) }

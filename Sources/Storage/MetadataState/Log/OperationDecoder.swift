@@ -133,6 +133,7 @@ struct OperationDecoder: ~Escapable {
         case 0: break
         case 1: bucket.requiredOwner = try readText()
         case 2: bucket.documents = try readPosition()
+        case 6: (bucket.requiredOwner, bucket.ignoresDocuments) = (try readText(), true)
         default: throw DecodingError("a caller's right is of an unknown kind")
         }
         return bucket

@@ -149,6 +149,10 @@ struct OperationEncoder: RequestVisitor {
             write(access)
             if bucket.scope != .all { writeInteger(bucket.scope.rawValue) }
         }
+        if bucket.ignoresDocuments, let owner = bucket.requiredOwner {
+            bytes.append(6)
+            return write(owner)
+        }
         guard let documents = bucket.documents else { return write(bucket.requiredOwner) }
         bytes.append(2)
         write(documents)

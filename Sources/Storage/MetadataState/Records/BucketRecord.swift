@@ -126,7 +126,7 @@ extension BucketReference {
         if let access, access != version { return .accessChanged }
         if let documents { return documents == record.documents ? nil : .accessChanged }
         guard let requiredOwner else { return nil }
-        if record.documents != nil { return .accessChanged }
+        if record.documents != nil, !ignoresDocuments { return .accessChanged }
         return requiredOwner == record.owner.canonicalID ? nil : EngineError(.accessDenied)
     }
 }

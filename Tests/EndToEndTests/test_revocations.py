@@ -1,0 +1,179 @@
+"""Taking a right away always works, and nothing that rests on that right outlasts it."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import threading
+
+import boto3
+import botocore.exceptions
+import grpc
+import pytest
+import requests
+from support.admin import rustfs_admin
+from support.clients import REGION, make_client, make_user
+from support.cluster import Cluster, wait_until
+from support.rpc import Store
+from support.server import USERS
+
+
+def policy(effect="Allow", **statement):
+    return json.dumps({"Version": "2012-10-17", "Statement": {"Effect": effect, **(statement or {"Action": "*", "Resource": "*"})}})
+
+
+def code(call, *arguments, **parameters):
+    try:
+        call(*arguments, **parameters)
+    except botocore.exceptions.ClientError as error:
+        return error.response["Error"]["Code"]
+    except grpc.RpcError as error:
+        return "AccessDenied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.details()
+    return "OK"
+
+
+@pytest.fixture(scope="module")
+def nodes(workspace):
+    """The leader, and a follower whose messages take long to reach it."""
+    cluster = Cluster(workspace / "revocations", proxied=True)
+    key = workspace / "revocations.key"
+    key.write_text("0123456789abcdef" * 4)
+    key.chmod(0o600)
+    with contextlib.closing(cluster):
+        for node in cluster.nodes:
+            node.environment["RUSTFS_MASTER_KEY_FILE"] = str(key)
+        leader = cluster.start().wait_for_leader()
+        far = next(node for node in cluster.nodes if node is not leader)
+        cluster.proxy.apply([{"from": far.number, "to": leader.number, "delay_ms": [200, 200]}])
+        yield leader, far
+
+
+@contextlib.contextmanager
+def until_denied(*calls):
+    """Repeats each call with a new number. The block begins when all have succeeded, and must take their right away."""
+    numbers, working, done = itertools.count(), set(), threading.Event()
+
+    def repeat(place):
+        while not done.is_set() and (result := code(calls[place], next(numbers))) == "OK":
+            working.add(place)
+        return result
+
+    with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
+        results = [pool.submit(repeat, place) for place in range(len(calls))]
+        try:
+            wait_until(lambda: len(working) == len(calls) or any(each.done() for each in results), 60, "the first calls")
+            yield
+            assert {each.result(60) for each in results} == {"AccessDenied"}
+            assert len(working) == len(calls)
+        finally:
+            done.set()
+
+
+def test_a_follower_disables_a_user_who_keeps_editing_itself(nodes):
+    leader, far = nodes
+    iam = make_client(leader, make_user(leader, "busy", {"Action": "*"}), "iam")
+    with until_denied(*[lambda number: iam.tag_user(UserName="busy", Tags=[{"Key": "n", "Value": str(number)}])] * 3):
+        run = rustfs_admin("user", "disable", "busy", node=far)
+        assert run.code == 0, run
+
+
+def test_a_follower_deletes_the_policy_of_a_bucket_that_a_guest_keeps_editing(nodes):
+    leader, far = nodes
+    owner, guest = make_client(leader), make_client(leader, make_user(leader, "guest", {"Action": "sts:*"}))
+    arn = make_client(leader, service="iam").get_user(UserName="guest")["User"]["Arn"]
+    owner.create_bucket(Bucket="lent")
+    owner.put_bucket_policy(Bucket="lent", Policy=policy(Action="s3:*", Principal={"AWS": arn}, Resource="arn:aws:s3:::lent"))
+
+    def edit(number):
+        rule = {"AllowedMethods": ["GET"], "AllowedOrigins": ["*"], "MaxAgeSeconds": number}
+        guest.put_bucket_cors(Bucket="lent", CORSConfiguration={"CORSRules": [rule]})
+
+    with until_denied(edit):
+        make_client(far).delete_bucket_policy(Bucket="lent")
+
+
+def test_nothing_commits_after_a_revocation_and_other_changes_fail_nothing(nodes):
+    leader, far = nodes
+    keys = make_user(leader, "ann", {"Action": "*"})
+    root, iam, own_iam = make_client(leader), make_client(leader, service="iam"), make_client(leader, keys, "iam")
+    s3, store = make_client(far, keys), Store(far.grpc_address, keys)
+    root.create_bucket(Bucket="work")
+    root.put_object(Bucket="work", Key="source", Body=b"x")
+
+    def state():
+        return (
+            [each["Key"] for each in root.list_objects_v2(Bucket="work")["Contents"]],
+            [each["Name"] for each in root.list_buckets()["Buckets"]],
+            rustfs_admin("lease", "list", node=leader).out.count("\n"),
+        )
+
+    writes = [
+        lambda number: s3.put_object(Bucket="work", Key=f"small-{number}", Body=b"x"),
+        lambda number: s3.put_object(Bucket="work", Key=f"large-{number}", Body=bytes(200_000)),
+        lambda number: s3.copy_object(Bucket="work", Key=f"copy-{number}", CopySource="work/source"),
+        lambda number: s3.create_bucket(Bucket=f"new-{number}"),
+        lambda number: store.Commit(operations=[{"put": {"object": {"bucket": "work", "key": f"commit-{number}"}, "data": b""}}]),
+        lambda _: store.GrantLease(ttl_ms=3_600_000),
+    ]
+    with until_denied(lambda number: own_iam.create_user(UserName=f"other-{number}"), *writes * 2):
+        iam.put_user_policy(UserName="ann", PolicyName="own", PolicyDocument=policy("Deny"))
+        acknowledged = state()
+    assert state() == acknowledged
+
+
+def session(server, answer):
+    keys = answer["Credentials"]
+    return boto3.client(
+        "sts", endpoint_url=server.s3_url, region_name=REGION, aws_access_key_id=keys["AccessKeyId"],
+        aws_secret_access_key=keys["SecretAccessKey"], aws_session_token=keys["SessionToken"])
+
+
+def test_sessions_work_only_while_their_key_does(nodes):
+    leader, _ = nodes
+    keys, iam = make_user(leader, "ben", {"Action": "*"}), make_client(leader, service="iam")
+    sts = make_client(leader, keys, "sts")
+    trust = policy(Action="sts:AssumeRole", Principal={"AWS": sts.get_caller_identity()["Account"]})
+    role = {"RoleArn": iam.create_role(RoleName="all", AssumeRolePolicyDocument=trust)["Role"]["Arn"], "RoleSessionName": "ben"}
+    iam.put_role_policy(RoleName="all", PolicyName="all", PolicyDocument=policy())
+    sessions = [session(leader, each) for each in (sts.get_session_token(), sts.get_federation_token(Name="ben"), sts.assume_role(**role))]
+    sessions.append(session(leader, sessions[-1].assume_role(**role)))
+    second = iam.create_access_key(UserName="ben")["AccessKey"]
+    unrelated = session(leader, make_client(leader, (second["AccessKeyId"], second["SecretAccessKey"]), "sts").get_session_token())
+    secret = leader.directory / "secret"
+    secret.write_text("another-secret-key")
+    for command, expected in [
+        (["disable"], "InvalidClientTokenId"), (["enable"], "OK"), (["delete"], "InvalidClientTokenId"),
+        (["create", "--user", "ben", "--secret-key-file", str(secret), "--access-key"], "InvalidClientTokenId"),
+    ]:
+        assert rustfs_admin("key", *command, keys[0], node=leader).code == 0
+        assert {code(each.get_caller_identity) for each in sessions} == {expected}, command
+        unrelated.get_caller_identity()
+
+
+def test_a_new_secret_in_the_configuration_ends_the_sessions_of_the_old_one(own_server):
+    server = own_server.start()
+    answers = [make_client(server, name, "sts").get_session_token() for name in ("alice", "bob")]
+    server.kill()
+    server.configuration.write_text(server.configuration.read_text().replace(USERS["alice"][1], "another-secret-key"))
+    server.start()
+    assert [code(session(server, each).get_caller_identity) for each in answers] == ["InvalidClientTokenId", "OK"]
+
+
+def test_every_interface_waits_for_large_policies(nodes):
+    leader, _ = nodes
+    keys, iam = make_user(leader, "cold", {"Action": "*"}), make_client(leader, service="iam")
+    s3, store = make_client(leader, keys), Store(leader.grpc_address, keys)
+    s3.create_bucket(Bucket="cold")
+    form = s3.generate_presigned_post("cold", "form")
+    for number, call in enumerate([
+        lambda: s3.put_object(Bucket="cold", Key="a", Body=bytes(200_000)),
+        lambda: requests.post(form["url"], form["fields"], files={"file": b"x"}, timeout=60).raise_for_status(),
+        make_client(leader, keys, "iam").get_user,
+        lambda: store.GetObject(bucket="cold", key="a"),
+        lambda: list(store.ListObjects(bucket="cold")),
+        lambda: requests.post(
+            leader.console_url + "api/sign-in", json={"access_key": keys[0], "secret_key": keys[1]}, timeout=60).raise_for_status(),
+    ]):
+        text = policy(Action="*", Resource=["*", *(f"arn:aws:s3:::{number}/{place}" for place in range(200))])
+        iam.put_user_policy(UserName="cold", PolicyName="own", PolicyDocument=text)
+        call()
