@@ -119,7 +119,7 @@ extension ClaimLeases { var cost: OperationCost { .update * 2 } }
 extension KeepLeases {
     var cost: OperationCost {
         let count: Int = 2 + confirmed.count + 8 * expired.count
-        return .update * count + .lease * min(2, expired.count)
+        return .update * count + .lease * min(1, expired.count)
     }
 }
 
