@@ -318,9 +318,7 @@ def test_an_object_that_was_written_again_does_not_keep_its_old_date(source, ser
     assert ours >= theirs
 
 
-@pytest.mark.parametrize("later", [[], [("k", b"newer")]])
-def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
-    bucket = f"outdated-{len(later)}"
+def make_old_copy(source, server, s3, bucket):
     fill(source, bucket, [], versioned=True)
     migrate(source, server, bucket)
 
@@ -330,9 +328,28 @@ def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
     s3.meta.events.register("before-sign.s3.PutObject", backdate)
     s3.put_object(Bucket=bucket, Key="k", Body=b"same")
     s3.meta.events.unregister("before-sign.s3.PutObject", backdate)
+
+
+@pytest.mark.parametrize("later", [[], [("k", b"newer")]])
+def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
+    bucket = f"outdated-{len(later)}"
+    make_old_copy(source, server, s3, bucket)
     write(source, bucket, [("k", b"same"), *later])
     assert "see --overwrite" in str(migrate(source, server, bucket, code=1))
     assert [migrate(source, server, bucket, "--overwrite")["copied"] for _ in range(2)] == [1 + len(later), 0]
+
+
+@pytest.mark.parametrize(("refused", "newest"), [("headers", b"newer"), ("body", b"same")])
+def test_an_unreadable_version_does_not_leave_a_much_older_copy_current(source, server, s3, refused, newest):
+    bucket = f"outdated-{refused}"
+    make_old_copy(source, server, s3, bucket)
+    write(source, bucket, [("k", b"lost"), ("k", newest)])
+    lost = versions(source.s3, bucket)[0]["VersionId"]
+    denied = (403, b"<Error><Code>AccessDenied</Code></Error>")
+    source.fault = lambda method, target, status, body: (lost in target if refused == "headers" else body == b"lost") and denied
+    for _ in range(2):
+        migrate(source, server, bucket, "--overwrite", code=1)
+        assert history(s3, bucket, "k") == [b"same", newest]
 
 
 def test_the_hold_of_an_object_that_was_written_again_spares_its_earlier_copy(source, server, s3):

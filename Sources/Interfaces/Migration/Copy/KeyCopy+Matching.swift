@@ -53,7 +53,7 @@ extension KeyCopy {
 
     /// Clients write an object again to keep it from expiring. A copy with the earlier date would expire all the same.
     func isRenewed(_ theirs: SourceVersion, since ours: SourceVersion) async throws -> Bool {
-        if theirs.isDeleteMarker { return false }
+        if theirs.isDeleteMarker || ours.isDeleteMarker || theirs.size != ours.size { return false }
         // A copy is never dated ahead of our clock, and signatures allow the clocks to differ by this much.
         let (now, skew) = (S3ServiceConfiguration.systemClock(), UInt64(15 * 60_000))
         let replacesCurrent = run.options.overwrites && theirs == history.last
@@ -64,7 +64,12 @@ extension KeyCopy {
         }
         guard isLater(theirs.modifiedMilliseconds) else { return false }
         // Where a listing and the headers disagree, a copy gets the time from the headers.
-        return isLater(try await original(theirs).head.modifiedMilliseconds)
+        do {
+            return isLater(try await original(theirs).head.modifiedMilliseconds)
+        } catch let error as MigrationError where !error.isTransient {
+            // The attempt to copy it reports the error. Failing here would also keep the newest version from being copied.
+            return true
+        }
     }
 
     /// Each server applies lifecycle rules on its own schedule, so either may lack old versions or have one more delete marker.

@@ -87,7 +87,8 @@ struct KeyCopy {
                 // The key is then listed and tried again.
                 if version == theirs, (error as? MigrationError)?.isTransient == true { throw error }
                 if version == match.missing.first {
-                    guard version != theirs, try await !isSame(theirs, ours) else { throw error }
+                    if version == theirs { throw error }
+                    if try await !isRenewed(theirs, since: ours), try await isSame(theirs, ours) { throw error }
                 }
                 do { try await add(theirs) } catch {
                     log.remark(name, "an older version is current here until a run succeeds")
