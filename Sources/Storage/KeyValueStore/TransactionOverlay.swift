@@ -51,7 +51,7 @@ struct TransactionOverlay {
     var deletedRanges: [DeletedRange] = []
     var workByteCount = 0
     private var families: [Family]
-    /// Keys and values of all writes, until they fill a batch.
+    /// Keys and values of all writes, until it `isOversized`.
     private var bytes: [UInt8] = []
 
     init(familyCount: Int) {
@@ -66,7 +66,8 @@ struct TransactionOverlay {
         return sum
     }
 
-    private var isOversized: Bool { bytes.count > TransactionWork.batchByteCountMax }
+    /// Above any batch of small puts. Doubling a larger buffer costs more in page faults than sorting each write does.
+    private var isOversized: Bool { bytes.count > 4 << 20 }
 
     /// - Parameter value: is copied; nil: a deletion.
     mutating func record(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
