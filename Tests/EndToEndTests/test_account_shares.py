@@ -126,6 +126,38 @@ def test_far_more_requests_than_fit_all_finish(start):
     assert_all_comes_back(server)
 
 
+def test_grpc_calls_that_take_turns_all_finish(start):
+    server = start()
+    store = Store(server.grpc_address)
+    assert_another_account_is_served(server)
+
+    def work(number):
+        prefix = f"{number}/"
+        puts = [{"object": {"bucket": "greedy", "key": f"{prefix}{n}"}, "data": SMALL} for n in range(4)]
+        store.Commit(operations=[{"put": put} for put in puts])
+        store.PutObject(object={"bucket": "greedy", "key": f"{prefix}4"}, data=bytes(20_000))
+        watch = store.Watch(buckets=["greedy"], prefixes=[prefix], from_oldest=True, with_bodies=True)
+        changes = (change for message in watch for change in message.changes)
+        told = [len(next(changes).content.data) for _ in range(5)]
+        watch.cancel()
+        pages = store.ListObjects(bucket="greedy", prefix=prefix, with_bodies=True)
+        assert told == [len(entry.content.data) for page in pages for entry in page.objects] == [len(SMALL)] * 4 + [20_000]
+        with pytest.raises(grpc.RpcError, match="NOT_FOUND"):
+            store.ListMultipartUploads(bucket="missing")
+
+    with ThreadPoolExecutor(30) as pool:
+        list(pool.map(work, range(30)))
+    assert_all_comes_back(server)
+
+
+def test_a_proxy_may_have_more_connections_to_the_console(start):
+    server = start(max_connections_per_address=4096)
+    with contextlib.ExitStack() as stack:
+        for _ in range(100):
+            stack.enter_context(socket.create_connection(("127.0.0.1", int(server.admin_url.rpartition(":")[2]))))
+        assert server.admin("/console/")[0] == 200
+
+
 def test_authorization_details_end_a_page_by_its_size(start):
     key, secret = USERS["root"]
     iam = boto3.client(

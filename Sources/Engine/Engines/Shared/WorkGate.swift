@@ -23,7 +23,7 @@ package final class WorkGates: Sendable {
 
     /// Cheap requests never come here, so the server must say whether an account has neighbours that are using the node.
     package func makeWay(when hasNeighbours: @escaping @Sendable (_ account: String) -> Bool) {
-        for gate in [log, readThreads] { gate.hasNeighbours.withLock { $0 = hasNeighbours } }
+        for gate in [log, readThreads] { gate.neighbours.withLock { $0.areActive = hasNeighbours } }
     }
 
     /// Refuses new work, and returns when all that was accepted has finished.
@@ -43,7 +43,12 @@ final class WorkGate: Sendable {
         let completion: Completion
     }
 
-    fileprivate let hasNeighbours = Mutex<(@Sendable (String) -> Bool)?>(nil)
+    /// A bare closure in a `Mutex` can gain a thunk with each access.
+    fileprivate struct Neighbours: Sendable {
+        var areActive: @Sendable (String) -> Bool = { _ in false }
+    }
+
+    fileprivate let neighbours = Mutex(Neighbours())
     private let shares: Mutex<WorkShares<Job>>
     private let waitMilliseconds: UInt64?
     private let isClosed = Atomic(false)
@@ -68,7 +73,7 @@ final class WorkGate: Sendable {
         if isClosed.load(ordering: .relaxed) {
             return completion(.failure(EngineError(.unavailable, "the engine is stopping")))
         }
-        let claim = claim.isLarge && hasNeighbours.withLock({ $0 })?(claim.account) == true ? claim.besideNeighbours : claim
+        let claim = claim.isLarge && neighbours.withLock({ $0 }).areActive(claim.account) ? claim.besideNeighbours : claim
         let start: @Sendable () -> Void = { [self] in
             let begin = Self.now
             work { [self] result in
