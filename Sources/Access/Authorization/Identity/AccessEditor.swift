@@ -52,7 +52,7 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
             if request.owner != nil, let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
             if try await write(request) { return edit.answer }
         }
-        throw EngineError.accessChanged
+        throw EngineError(.accessChanged)
     }
 
     /// - Returns: records in which the queue is empty, or has this editor first.
