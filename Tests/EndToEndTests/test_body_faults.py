@@ -92,6 +92,21 @@ def put_in_progress(cluster, receiver, path, body):
     return wait_until(attempt, 60, lambda: receiver.log()[-3000:])
 
 
+def test_a_client_cannot_leave_tombstones_behind(cluster, path):
+    """They are permanent and belong to no account, so only a fault may cause one."""
+    node, body = followers(cluster)[0], os.urandom(300 * KIB)
+    before = [status(each)["abandoned"] for each in cluster.nodes]
+    assert put(node, path, body, {"Content-MD5": "A" * 22 + "=="}).status == 400
+    assert put(node, path, body, {"If-Match": "0" * 32}).status == 404
+    for sent in (body[:-1], body):
+        for pause in range(10):
+            with PiecewisePut(node, path, len(body)) as upload:
+                upload.send(sent)
+                time.sleep(pause / 500)
+    wait_until(lambda: node.client().request("DELETE", path).status == 204 and not any(map(bodies, cluster.nodes)), 30, "no bodies")
+    assert [status(each)["abandoned"] for each in cluster.nodes] == before
+
+
 # Nodes that die or stand still in the middle.
 
 
