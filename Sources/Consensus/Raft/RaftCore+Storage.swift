@@ -75,7 +75,8 @@ extension RaftCore {
     mutating func handOutWrites() {
         let entries = log.takeUnwritten()
         let hasVoted = handedHardState.term != term || handedHardState.vote != vote
-        if !entries.isEmpty || hasVoted || ready.append != nil {
+        // Comparing the append itself with nil would copy it.
+        if !entries.isEmpty || hasVoted || ready.append?.token != nil {
             let snapshot = ready.append?.snapshot
             let hardState = HardState(term: term, vote: vote, commit: log.commit)
             let isChanged = hardState != handedHardState

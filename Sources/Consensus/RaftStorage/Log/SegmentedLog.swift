@@ -36,19 +36,19 @@ package final class SegmentedLog {
     var chunks: [LogWrite.Chunk] = []
     var openBatch: OpenBatch?
     /// Whether nothing lies behind the newest batch that `seal` made: it needs no cover itself.
-    var lastBatchIsSeal = false
-    var nextSequence: UInt64
+    @safe @exclusivity(unchecked) var lastBatchIsSeal = false
+    @safe @exclusivity(unchecked) var nextSequence: UInt64
     /// What will be synchronized when the next chunk is written.
-    var promisedEnd: LogPosition
+    @safe @exclusivity(unchecked) var promisedEnd: LogPosition
     /// What headers written so far say that is synchronized.
-    var statedEnd: LogPosition
+    @safe @exclusivity(unchecked) var statedEnd: LogPosition
 
-    var written: LogMarks
-    var durable: LogMarks
+    @safe @exclusivity(unchecked) var written: LogMarks
+    @safe @exclusivity(unchecked) var durable: LogMarks
     /// Of the write that is under way.
-    var writing: LogMarks?
+    @safe @exclusivity(unchecked) var writing: LogMarks?
     /// Of the synchronization that is under way.
-    var synchronizing: LogMarks?
+    @safe @exclusivity(unchecked) var synchronizing: LogMarks?
     /// The first error of a write or synchronization: the log is over.
     package internal(set) var failure: FileSystemError?
 

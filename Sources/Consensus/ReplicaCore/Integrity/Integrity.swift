@@ -93,7 +93,7 @@ package struct Integrity: Sendable {
 
     /// - Returns: why the node must stop, if it must.
     mutating func tick(_ digests: DigestMarks, _ snapshots: inout Snapshots, _ local: inout LocalNode) -> StopReason? {
-        guard local.genesis != nil else { return nil }
+        guard case .some = local.genesis else { return nil }
         peers.update(comparingWith: digests, local)
         if let asked, local.now.milliseconds(since: asked.at) > local.settings.unreachableMilliseconds { self.asked = nil }
         set(local.store.damage, &local)

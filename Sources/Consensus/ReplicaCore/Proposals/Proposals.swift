@@ -79,12 +79,13 @@ struct Proposals: Sendable {
     /// Gives the leader what waits.
     mutating func flush(_ local: inout LocalNode) {
         enterTerm(of: local)
+        if case .open = sessionState, writes.waiting.isEmpty { return }
         guard !isBlocked, local.core.leader != nil, local.core.transferTarget == nil else { return }
         guard case .open = sessionState else {
             openSession(&local)
             return
         }
-        guard !writes.waiting.isEmpty, !local.isTentative, !(local.isLeader && local.awaitsClocks) else { return }
+        guard !local.isTentative, !(local.isLeader && local.awaitsClocks) else { return }
         while !writes.waiting.isEmpty, !isBlocked {
             let sequenceNumbers = writes.takeBatch(
                 countMax: local.settings.batchCountMax, byteCountMax: local.settings.batchByteCountMax)

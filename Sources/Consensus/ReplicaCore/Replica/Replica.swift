@@ -263,7 +263,7 @@ package struct Replica: Sendable {
     }
 
     private mutating func carryOut(_ command: OperatorCommand, _ caller: CommandCaller) {
-        guard local.isMember, local.genesis != nil else {
+        guard local.isMember, case .some = local.genesis else {
             local.tell(caller, .refused(.notLeader(nil)))
             return
         }

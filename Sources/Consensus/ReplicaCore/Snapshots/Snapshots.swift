@@ -59,7 +59,7 @@ struct Snapshots: Sendable {
     }
 
     mutating func takeIfDue(_ local: inout LocalNode) {
-        guard local.isMember, local.genesis != nil else { return }
+        guard local.isMember, case .some = local.genesis else { return }
         // An operator who asked while a snapshot was being installed waits for one, too.
         if !asking.isEmpty || isDue(local) || isNeeded(local) { take(&local) }
     }

@@ -115,8 +115,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     private var timer: NIOScheduledCallback?
     /// Entries to be applied at the end of this turn.
     private var committed: [Entry] = []
-    private var isActing = false
-    private var willAct = false
+    @safe @exclusivity(unchecked) private var isActing = false
+    @safe @exclusivity(unchecked) private var willAct = false
     private var notes = NoteGate()
 
     init(_ opened: OpenedNode, group: MultiThreadedEventLoopGroup) {

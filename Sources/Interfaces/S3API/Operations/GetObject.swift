@@ -39,17 +39,15 @@ extension S3Operations {
 
     private func getObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
         let (target, key) = (read.target(options), try readingKey(request))
-        let atHand = try request.answering { () throws(EngineError) in try engine.objectAtHand(target) }
-        if let atHand {
-            try access.check(atHand.info, for: request.facts)
-            try atHand.info.requireBytes()
-            if !atHand.info.isEncrypted, case nil = key { return .now(try response(read, atHand.info, atHand.bytes, request)) }
-            if let encryption = atHand.info.protection?.encryption,
+        if var (info, bytes) = try request.answering({ () throws(EngineError) in try engine.objectAtHand(target) }) {
+            try access.check(info, for: request.facts)
+            try info.requireBytes()
+            if !info.isEncrypted, case nil = key { return .now(try response(read, info, bytes, request)) }
+            if let encryption = info.protection?.encryption,
                 let cipher = try objects.cipherAtHand(for: encryption, customerKey: key)
             {
-                var info = atHand.info
+                bytes = try request.answering { () throws(EngineError) in try cipher.open(bytes, of: info) }
                 if read.wantsChecksum, let checksum = cipher.checksum { info.checksum = checksum }
-                let bytes = try request.answering { () throws(EngineError) in try cipher.open(atHand.bytes, of: atHand.info) }
                 return .now(try response(read, info, bytes, request))
             }
         }
