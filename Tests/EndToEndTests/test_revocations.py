@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import threading
+import time
 
 import boto3
 import botocore.exceptions
@@ -56,6 +57,7 @@ def until_denied(*calls):
     def repeat(place):
         while not done.is_set() and (result := code(calls[place], next(numbers))) == "OK":
             working.add(place)
+            time.sleep(place * 0.02)  # Otherwise all calls would be in the same phase.
         return result
 
     with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
@@ -116,8 +118,12 @@ def test_nothing_commits_after_a_revocation_and_other_changes_fail_nothing(nodes
         lambda _: store.GrantLease(ttl_ms=3_600_000),
     ]
     with until_denied(lambda number: own_iam.create_user(UserName=f"other-{number}"), *writes * 2):
+        # What the follower has decided stays on its way until the revocation is acknowledged.
+        link = {"from": far.number, "to": leader.number}
+        far.cluster.proxy.apply([{**link, "hold": True}])
         iam.put_user_policy(UserName="ann", PolicyName="own", PolicyDocument=policy("Deny"))
         acknowledged = state()
+        far.cluster.proxy.apply([{**link, "delay_ms": [200, 200]}])
     assert state() == acknowledged
 
 
