@@ -28,7 +28,7 @@ extension MetadataStateMachine {
     func referToBodies(
         of key: [UInt8], _ flags: VersionFlags, account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        guard coordination?.hasCounted(key) == true else { return }
+        guard handedOverKey == nil, coordination?.hasCounted(key) == true else { return }
         for body in try bodies(of: key, flags, size: 0, writer) { try refer(to: body.description, account: account, &writer) }
     }
 
@@ -38,6 +38,7 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         guard version.head.flags.contains(.isExternal), let isCounted = coordination?.hasCounted(version.key) else { return }
+        if version.key == handedOverKey { return }
         for body in try bodies(of: version.key, version.head.flags, size: version.head.size, writer) {
             try release(body, of: state.objectKey, in: state.bucket, isCounted: isCounted, context, &writer)
         }

@@ -43,6 +43,13 @@ extension MetadataStateMachine {
             try protect(&record, as: wanted, in: bucket, context, writer)
         }
         try includeInJob(object, of: bucket, context, &writer, &effects)
+        // The description's count would go up and down again, and hashing it to find that count takes long.
+        if bucket.versioning == .unversioned, record.flags.intersection([.isExternal, .hasManifest]) == .isExternal,
+            coordination?.censusKey.isEmpty == true
+        {
+            handedOverKey = object.key
+        }
+        defer { handedOverKey = nil }
         let versionID = try place(&record, content, over: destination, context, &writer, &effects)
         _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))

@@ -50,6 +50,8 @@ package struct MetadataStateMachine {
     var partAllowance = 0
     /// Of the descriptions and manifests that deletions have gone through. An operation that can end early sets it to 0 first.
     var releasedByteCount = 0
+    /// During a rename: the store key of the external version whose reference the new version takes over.
+    var handedOverKey: [UInt8]?
     /// During an operation of several changes: where the versions that earlier entries gave a key begin, by `KeySchema.allOf`.
     var versionStarts: [HashedKey: [UInt8]]?
     /// No body is marked as lost before this key, or at all if it is nil. No operation adds a mark, and no result depends on this.
