@@ -3,10 +3,12 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from support import backups, bodies
 from support.admin import rustfs_admin
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, messages
 from test_monitoring import page, value
+from test_restore import restored
 
 ETAG = "ab" * 16
 NUMBERS = range(1, 601)
@@ -47,3 +49,23 @@ def test_the_next_leader_releases_the_parts_of_a_deleted_object(cluster):
     assert store.ListReleasedBodies(bucket="parts").bodies[0].description == b"2"
     wait_until(lambda: value(page(node), "rustfs_metadata_part_tasks") == 0, 30, "a task is left")
     assert value(page(node), "rustfs_metadata_apply_entry_duration_seconds_count") > 0
+
+
+def test_a_backup_restores_after_the_parts_that_were_waiting_in_it_are_gone(cluster):
+    node, path, file = cluster.wait_for_leader(), "/parts/kept", cluster.directory / "waiting.snap"
+    assert bodies.put(node, "/parts", b"").status == 200
+    upload = bodies.new_upload(node, path)
+    parts = {number: bodies.self_describing(number, bodies.INLINE_BYTES + 1) for number in range(1, 67)}
+    tags = {number: bodies.put_part(node, path, upload, number, part) for number, part in parts.items()}
+    assert bodies.complete_upload(node, path, upload, {7: tags[7]}).status == 200
+    # The leader looks for tasks once a second, so the file nearly always still names the other parts.
+    backups.create(node, file, with_data=False)
+    bodies.wait_for_same_bodies(cluster.nodes, 1)
+
+    restored(node, file)
+    node.kill()
+    node.start()
+    cluster.wait_until_ready()
+    assert bodies.get(node, path).body == parts[7]
+    bodies.wait_for_same_bodies(cluster.nodes, 1)
+    assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 0
