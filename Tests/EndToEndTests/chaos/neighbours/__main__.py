@@ -19,7 +19,7 @@ from support.receiver import Receiver
 
 from .flood import Tally, flood
 from .modest import NAME, Modest, Sample
-from .nodes import Nodes, ports
+from .nodes import Nodes, growth, ports
 from .rows import ROWS
 from .table import Noisy, Row
 from .tenant import HOST, Failed
@@ -27,6 +27,8 @@ from .tenant import HOST, Failed
 MEMORY_MIB_MAX, P99_MS_MAX, ENTRY_MS_MAX = 1024, 250, 50
 HEAVY_FACTOR = 4
 QUIET_SECONDS = 0.1
+# These run last, because their thousands of buckets and expiring leases would slow down the rows after them.
+LASTING = ":CreateBucket", ":ListBuckets", "api/buckets", ":GrantLease"
 NOISY_ADDRESS = "127.0.0.2"
 ENTRY_TIMES = "rustfs_metadata_apply_entry_duration_seconds_bucket", "le"
 S3_REQUESTS = "rustfs_metadata_s3_requests_total", "operation"
@@ -77,23 +79,24 @@ def run_row(row: Row, account: str, nodes: Nodes, modest: Modest, options: argpa
         if options.figures:
             with modest.working(result.quiet):
                 time.sleep(QUIET_SECONDS)
-        entries = nodes.counts(*ENTRY_TIMES) if options.figures else None
+        first = nodes.last_metrics.get(targets[0]) or nodes.metrics(targets[0])
         with modest.working(result.preparing):
             scripts = row.scripts(tenant)
         stage = "proving that the request is legal"
-        before = nodes.counts(*S3_REQUESTS) if interface == "s3" else None
+        prepared = nodes.metrics(targets[0]) if interface == "s3" else None
         with modest.working(result.loaded):
             tenant.send_all(scripts[0])
-            # Requests of the other interfaces name their call.
-            if before is not None and call not in nodes.counts(*S3_REQUESTS) - before:
-                raise Failed(f"no node counted it as {call}")
             if seconds := options.seconds * (HEAVY_FACTOR if row.heavy else 1):
                 source = HOST if options.same_address else NOISY_ADDRESS
                 result.tally = flood([*scripts[1:], scripts[0]], targets, source, options.clients, seconds)
                 result.settled = nodes.settle()
         stage = "after the load"
+        last = nodes.metrics(targets[0])
+        # Requests of the other interfaces name their call.
+        if prepared and call not in growth(prepared, last, *S3_REQUESTS):
+            raise Failed(f"the node did not count it as {call}")
         # The lowest bound of the histogram that covers all new entries.
-        if entries is not None and (added := nodes.counts(*ENTRY_TIMES) - entries):
+        if added := growth(first, last, *ENTRY_TIMES):
             result.entry_ms = 1000 * min(float(bound) for bound, count in added.items() if count >= added["+Inf"])
     except Failed as error:
         result.problems.append(f"{stage}: {error}")
@@ -166,6 +169,7 @@ def main() -> int:
         if not (found := [row for row in ROWS if fnmatch.fnmatchcase(row.name, pattern)]):
             parser.error(f"no row matches '{pattern}'; --list shows the rows")
         rows += [row for row in found if row not in rows]
+    rows.sort(key=lambda row: row.call.endswith(LASTING))
     if options.list:
         print(*(row.name for row in rows), sep="\n")
         return 0

@@ -48,7 +48,7 @@ add(
 add("grpc:RenameObject", lambda t: [[t.rpc("RenameObject", bucket=stock.parted(t), key=old, new_key=new) for old, new in ("01", "10")]])
 add(
     "grpc:SetObjectTags",
-    lambda t: [[t.rpc("SetObjectTags", bucket=stock.parted(t), key="0", tags=stock.tags(10, letter))] for letter in "vw"],
+    lambda t: [[t.stock.rpc("SetObjectTags", bucket=stock.parted(t.stock), key="0", tags=stock.tags(10, letter))] for letter in "vw"],
 )
 add("grpc:CreateMultipartUpload", lambda t: t.rpc("CreateMultipartUpload", bucket=t.bucket, key=key(0), attributes=ATTRIBUTES))
 add("grpc:CompleteMultipartUpload", lambda t: [[stock.completion(t, stock.full_upload(t, t.bucket, name))] for name in "01"], heavy=True)

@@ -39,6 +39,7 @@ class Nodes:
         self.cluster = Cluster(directory, extra=receiver.configuration)
         self.all: list[Node] = self.cluster.nodes
         self.provider, self.peak_mib = provider, 0
+        self.last_metrics: dict[Ports, str] = {}
         self.lock, self.closing = threading.Lock(), threading.Event()
         self.watcher = threading.Thread(target=self.watch)
         self.stock = Tenant(STOCK, ports(self.all[0]))
@@ -120,13 +121,20 @@ class Nodes:
                 return True
         return False
 
-    def counts(self, metric: str, label: str) -> collections.Counter[str]:
-        """A counter's sum over all nodes, for each value of the label."""
-        counts: collections.Counter[str] = collections.Counter()
-        for node in self.all:
-            status, text = node.admin("/metrics", timeout=30)
-            if status != 200:
-                raise Failed(f"the metrics of node {node.number}: {status} {text[:200]}")
-            for value, count in re.findall(rf'\n{metric}{{[^}}]*\b{label}="(.*?)".* (\S+)', text):
-                counts[value] += int(float(count))
-        return counts
+    def metrics(self, target: Ports) -> str:
+        """With many buckets this is a load of its own, so it must not fall into a measurement."""
+        node = next(node for node in self.all if ports(node) == target)
+        status, text = node.admin("/metrics", timeout=30)
+        if status != 200:
+            raise Failed(f"the metrics of node {node.number}: {status} {text[:200]}")
+        self.last_metrics = {target: text}
+        return str(text)
+
+
+def growth(before: str, after: str, metric: str, label: str) -> collections.Counter[str]:
+    """What a counter has gained between two pages of metrics, for each value of the label."""
+    counts: collections.Counter[str] = collections.Counter()
+    for sign, text in ((-1, before), (1, after)):
+        for value, count in re.findall(rf'\n{metric}{{[^}}]*\b{label}="(.*?)".* (\S+)', text):
+            counts[value] += sign * int(float(count))
+    return +counts

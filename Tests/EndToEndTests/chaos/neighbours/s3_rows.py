@@ -217,7 +217,8 @@ def delete_keys(t: Noisy) -> Load:
 
 
 @row("s3:DeleteObjects+parts")
-def delete_versions(t: Noisy) -> Load:
+def delete_versions(noisy: Noisy) -> Load:
+    t = noisy.stock
     texts = (xml("Delete", *(xml("Object", leaves(Key=1, VersionId=each)) for each in stock.parted_versions(t, 10))) for _ in range(2))
     return [[t.s3("POST", f"/{stock.parted(t)}?delete", text.encode())] for text in texts]
 
