@@ -1,4 +1,4 @@
-"""Deletions and acknowledgements that go through more descriptions than one log entry does."""
+"""Deletions and acknowledgements stay atomic however long the descriptions are."""
 
 import pytest
 from support.clients import make_client
@@ -16,7 +16,7 @@ def node(tmp_path):
     cluster.close()
 
 
-def test_a_call_that_takes_several_entries_does_everything_once_and_in_order(node):
+def test_a_costly_call_takes_one_entry(node):
     store = Store(node.grpc_address)
     store.CreateBucket(bucket="long")
     for key in KEYS:
@@ -30,7 +30,8 @@ def test_a_call_that_takes_several_entries_does_everything_once_and_in_order(nod
     assert [each["Key"] for each in answer["Deleted"]] == deleted
     assert [(each["Key"], each["Code"]) for each in answer["Errors"]] == [(KEYS[50], "PreconditionFailed")]
     middle = store.DeleteObject(bucket="long", key=KEYS[50]).applied_index
-    assert middle - start >= 5
+    # Two calls, and perhaps an entry of the cluster's own.
+    assert middle - start < 5
 
     bodies = []
     while page := store.ListReleasedBodies(bucket="long", after=bodies[-1].id if bodies else 0).bodies:
@@ -38,5 +39,5 @@ def test_a_call_that_takes_several_entries_does_everything_once_and_in_order(nod
     assert [body.key for body in bodies] == [*deleted, KEYS[50]]
     answer = store.AcknowledgeReleasedBodies(bucket="long", ids=[body.id for body in bodies])
     assert answer.count == len(KEYS)
-    assert answer.applied_index - middle >= 4
+    assert answer.applied_index - middle < 4
     assert store.ListReleasedBodies(bucket="long").queue_length == 0

@@ -24,29 +24,11 @@ extension ObjectEngine {
         await withCheckedContinuation { caller in write(payload, consistency: consistency) { caller.resume(returning: $0) } }
     }
 
-    /// Deletes up to 1,000 objects in order. A deletion that fails does not stop the others. It is one operation, unless the state
-    /// machine postpones some deletions because of their cost.
+    /// Deletes up to 1,000 objects in order, as one operation. A deletion that fails does not stop the others.
     package func deleteObjects(
         _ requests: [DeleteObject]
     ) async throws(EngineError) -> [Result<DeleteObjectResult, EngineError>] {
-        var made: [Result<MetadataReply, EngineError>] = []
-        var countMax = requests.count
-        while made.count < requests.count {
-            let rest = requests[made.count...]
-            do throws(EngineError) {
-                let piece = try await results(of: .batchOps(rest.prefix(countMax).map(\.change))).prefix { result in
-                    if case .failure(let error) = result { error != .postponed } else { true }
-                }
-                made += piece
-                // So that the log does not get the whole rest again for each piece.
-                countMax = 2 * piece.count + 1
-            } catch {
-                // An error for the whole call would claim that nothing has changed.
-                guard !made.isEmpty, !error.isOutcomeUnknown else { throw error }
-                for _ in rest { made.append(.failure(error)) }
-            }
-        }
-        return made.map { $0.map(DeleteObject.unwrap) }
+        try await results(of: .batchOps(requests.map(\.change))).map { $0.map(DeleteObject.unwrap) }
     }
 
     /// Makes all changes or none. At most `MetadataOperation.batchCountMax`, with `transactionByteCountMax` of inline bodies.

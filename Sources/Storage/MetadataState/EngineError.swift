@@ -100,8 +100,6 @@ extension EngineError {
     package static let olderMembers = EngineError(.unavailable, "a member runs an older release, or is starting")
 
     package static let rolledBack = EngineError(.rolledBack, "another change of the transaction was refused")
-    /// For the deletions of a batch that must be proposed again.
-    package static let postponed = EngineError(.rolledBack)
 
     /// Of a prefix that a renaming was to empty.
     package static let prefixHasOthers = EngineError(.preconditionFailed, "other objects have the prefix")

@@ -100,17 +100,6 @@ import Testing
         }
         let deletes: [MetadataChange] = keys.map { Sample.delete("b", $0) }
         try measure(.transaction(deletes))
-        for isUpgraded in [false, true] {
-            var (machine, effects) = (try MetadataStateMachine(loading: harness.store.makeSnapshot()), ApplyEffects())
-            machine.keepsLastGoodCopy = isUpgraded
-            let operation = MetadataOperation(opID: 1, timestamp: 1, payload: .batchOps(deletes))
-            // What one entry has spent must not count for the next.
-            for index in [harness.index + 1, harness.index + 2] {
-                let outcome = try machine.apply(operation, at: index, in: harness.store.makeTransaction(), effects: &effects)
-                let made = outcome.results.prefix { $0.code == nil }
-                #expect(made.count == (isUpgraded ? pieceCount : keys.count))
-            }
-        }
 
         try harness.make(Sample.rules(LifecycleRule(id: "r", expirationDays: 1, abortUploadDays: 1)))
         let due = try harness.scan(at: 1 << 40)

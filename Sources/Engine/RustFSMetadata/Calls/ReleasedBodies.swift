@@ -53,7 +53,7 @@ extension MetadataEngine {
             throw MetadataError(.limitExceeded, "at most 1,000 released bodies can be acknowledged at once")
         }
         return try await answering { () async throws(EngineError) in
-            Int(try await engine.acknowledge(AcknowledgeReleased(bucket: BucketReference(bucket), ids: ids)))
+            Int(try await engine.write(AcknowledgeReleased(bucket: BucketReference(bucket), ids: ids)))
         }
     }
 }

@@ -6,7 +6,7 @@ extension MetadataStateMachine {
     /// One step of the census takes a few milliseconds.
     private static let censusStep = (versionCount: 1000, byteCount: 1 << 20)
 
-    /// Whether the remaining deletions of a batch, or the remaining expired leases, are left for another entry.
+    /// Whether the remaining expired leases are left for another entry.
     var hasReleasedEnough: Bool { defersParts && releasedByteCount >= OperationCost.pieceByteCount }
 
     /// The descriptions of an external version, with the sizes of the bodies. None if a list has the references instead.

@@ -250,12 +250,7 @@ package struct MetadataStateMachine {
         var results: [Result<MetadataReply, EngineError>] = []
         results.reserveCapacity(changes.count)
         var place: UInt32 = 0
-        releasedByteCount = 0
         for change in changes {
-            if hasReleasedEnough, case .deleteObject = change {
-                results.append(.failure(.postponed))
-                continue
-            }
             results.append(try make(change, ChangeContext(operation, index, place), &writer, &effects))
             place += change.positionCount
         }
