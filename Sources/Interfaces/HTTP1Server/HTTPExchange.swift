@@ -66,6 +66,7 @@ final class HTTPStreamedBody {
     private(set) var bufferedByteCount = 0
     private var receivedByteCount: UInt64 = 0
     private(set) var isComplete = false
+    private var wasPulled = false
     private var failure: HTTPBodyError?
     private var reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>?
     /// The client waits for `100 Continue` before it sends the body.
@@ -88,7 +89,10 @@ final class HTTPStreamedBody {
     }
 
     func wantsInput(limits: HTTPServerLimits) -> Bool {
-        !isComplete && failure == nil && !awaitsInterimResponse && bufferedByteCount < limits.streamedBodyBufferByteCountMax
+        let byteCountMax = limits.streamedBodyBufferByteCountMax
+        // Filling the buffers of hundreds of long uploads that wait for their turn would hold up the event loop.
+        if !wasPulled, bufferedByteCount >= 16 << 10, (remainingByteCount ?? 0) > UInt64(byteCountMax) { return false }
+        return !isComplete && failure == nil && !awaitsInterimResponse && bufferedByteCount < byteCountMax
     }
 
     func append(_ bytes: ByteBuffer) {
@@ -131,6 +135,7 @@ final class HTTPStreamedBody {
     func pull(_ reader: CheckedContinuation<Result<ByteBuffer?, HTTPBodyError>, Never>, limits: HTTPServerLimits) {
         precondition(self.reader == nil, "a body is pulled by one task at a time")
         self.reader = reader
+        wasPulled = true
         wakeReader(limits: limits)
     }
 

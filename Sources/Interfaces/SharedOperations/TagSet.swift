@@ -52,13 +52,22 @@ package struct TagSet: Sendable, Equatable {
 
     /// Letters, numbers and separators of any script, and `+ - = . _ : / @`.
     private static func hasOnlyAllowedCharacters(_ text: String) -> Bool {
-        text.unicodeScalars.allSatisfy { scalar in
+        // Looking up the categories of a request's largest tags would take the event loop almost a millisecond.
+        if text.utf8.allSatisfy(isAllowedASCII) { return true }
+        return text.unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
             case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
                 .letterNumber, .otherNumber, .spaceSeparator, .lineSeparator, .paragraphSeparator:
                 true
             default: "+-=._:/@".unicodeScalars.contains(scalar)
             }
+        }
+    }
+
+    private static func isAllowedASCII(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "A"..."Z", "0"..."9", " ", "+", "-", "=", ".", "_", ":", "/", "@": true
+        default: false
         }
     }
 
