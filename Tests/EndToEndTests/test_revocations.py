@@ -16,7 +16,6 @@ from support.admin import rustfs_admin
 from support.clients import REGION, make_client, make_user
 from support.cluster import Cluster, wait_until
 from support.rpc import Store
-from support.server import USERS
 
 
 def policy(effect="Allow", **statement):
@@ -134,7 +133,7 @@ def session(server, answer):
         aws_secret_access_key=keys["SecretAccessKey"], aws_session_token=keys["SessionToken"])
 
 
-def test_sessions_work_only_while_their_key_does(nodes):
+def test_sessions_survive_a_rotation_and_end_with_their_user(nodes):
     leader, _ = nodes
     keys, iam = make_user(leader, "ben", {"Action": "*"}), make_client(leader, service="iam")
     sts = make_client(leader, keys, "sts")
@@ -143,26 +142,10 @@ def test_sessions_work_only_while_their_key_does(nodes):
     iam.put_role_policy(RoleName="all", PolicyName="all", PolicyDocument=policy())
     sessions = [session(leader, each) for each in (sts.get_session_token(), sts.get_federation_token(Name="ben"), sts.assume_role(**role))]
     sessions.append(session(leader, sessions[-1].assume_role(**role)))
-    second = iam.create_access_key(UserName="ben")["AccessKey"]
-    unrelated = session(leader, make_client(leader, (second["AccessKeyId"], second["SecretAccessKey"]), "sts").get_session_token())
-    secret = leader.directory / "secret"
-    secret.write_text("another-secret-key")
-    for command, expected in [
-        (["disable"], "InvalidClientTokenId"), (["enable"], "OK"), (["delete"], "InvalidClientTokenId"),
-        (["create", "--user", "ben", "--secret-key-file", str(secret), "--access-key"], "InvalidClientTokenId"),
-    ]:
-        assert rustfs_admin("key", *command, keys[0], node=leader).code == 0
-        assert {code(each.get_caller_identity) for each in sessions} == {expected}, command
-        unrelated.get_caller_identity()
-
-
-def test_a_new_secret_in_the_configuration_ends_the_sessions_of_the_old_one(own_server):
-    server = own_server.start()
-    answers = [make_client(server, name, "sts").get_session_token() for name in ("alice", "bob")]
-    server.kill()
-    server.configuration.write_text(server.configuration.read_text().replace(USERS["alice"][1], "another-secret-key"))
-    server.start()
-    assert [code(session(server, each).get_caller_identity) for each in answers] == ["InvalidClientTokenId", "OK"]
+    assert rustfs_admin("key", "delete", keys[0], node=leader).code == 0
+    assert {code(each.get_caller_identity) for each in sessions} == {"OK"}
+    assert rustfs_admin("user", "disable", "ben", node=leader).code == 0
+    assert "OK" not in {code(each.get_caller_identity) for each in sessions}
 
 
 def test_every_interface_waits_for_large_policies(nodes):

@@ -127,7 +127,6 @@ extension Call {
         session.secretAccessKey = newSecret()
         session.issuedAt = now
         session.expiresAt = min(now + seconds, caller.expiresAt ?? .max)
-        if let key = caller.key { session.tags.append(key.tag) }
         let percent = session.encode().count * 100 / Session.byteCountMax
         guard percent < 100 else {
             throw IAMError(

@@ -14,7 +14,6 @@ package struct Caller: Sendable {
     /// Its user is disabled or its session is revoked, so it may not even make the calls that need no permission.
     package var isDisabled = false
     var origin: SessionOrigin?
-    package var key: SessionKey?
 
     /// For a web identity, which signs nothing.
     package static let anonymous = Caller(principal: .anonymous)

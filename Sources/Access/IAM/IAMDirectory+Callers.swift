@@ -10,7 +10,7 @@ extension IAMDirectory {
         }
         let user = try known(try resource(.user, id: key.userID, account: key.account))
         var caller = try caller(user: user, canonicalID: canonicalID)
-        (caller.expiresAt, caller.key) = (key.expiresAt, SessionKey(key))
+        caller.expiresAt = key.expiresAt
         caller.isDisabled = caller.policies.denyEverything(sessionIssuedAt: nil)
         return Credentials(caller: caller, sealedSecret: key.sealedSecret, isActive: key.status == .active)
     }
@@ -26,14 +26,6 @@ extension IAMDirectory {
     package func caller(_ session: Session, now: Int) throws(IAMError) -> Caller {
         guard now < session.expiresAt else { throw .expiredToken }
         guard let canonicalID = canonicalID(session.account) else { throw .invalidToken }
-        var expiresAt = session.expiresAt
-        let source = try SessionKey(session)
-        if let source, source != configuredKey(source.id) {
-            guard let key: AccessKey = try record(AccessKey.key(source.id)), key.status == .active, SessionKey(key) == source
-            else { throw .invalidToken }
-            expiresAt = min(expiresAt, key.expiresAt ?? .max)
-            guard now < expiresAt else { throw .expiredToken }
-        }
         var caller: Caller
         switch session.subject {
         case .user where session.subjectID == session.account, .federatedUser where session.subjectID == session.account:
@@ -55,9 +47,9 @@ extension IAMDirectory {
             guard let policy = try managedPolicy(arn) else { throw .invalidToken }
             caller.policies.session.append(policy)
         }
-        caller.tags.merge(session.tags.filter { $0.key != SessionOrigin.tagKey && $0.key != SessionKey.tagKey })
+        caller.tags.merge(session.tags.filter { $0.key != SessionOrigin.tagKey })
         caller.sessionIssuedAt = session.issuedAt
-        (caller.expiresAt, caller.key) = (expiresAt, source)
+        caller.expiresAt = session.expiresAt
         caller.isDisabled = caller.policies.denyEverything(sessionIssuedAt: session.issuedAt)
         if let origin = try SessionOrigin(session) {
             guard self.canonicalID(origin.account) != nil,

@@ -7,8 +7,6 @@ package struct IAMDirectory: Sendable {
     /// The account whose share of the cache is used.
     package var payer = ""
     package var meter: (any PolicyMeter)?
-    /// Nil unless the configuration has the key.
-    package var configuredKey: @Sendable (_ accessKeyID: String) -> SessionKey? = { _ in nil }
 
     package init(
         _ records: any IAMRecords, cache: PolicyCache, canonicalID: @escaping @Sendable (_ account: String) -> String?

@@ -114,9 +114,7 @@ extension IAMStore {
     private func caller(_ identity: S3Identity, nowMilliseconds: UInt64) throws(S3Error) -> (Caller, AccessGrounds?) {
         if identity.isAnonymous { return (.anonymous, nil) }
         guard let recorded = identity.recorded else {
-            var root = Caller.root(account: AccountID(of: identity.owner).text, canonicalID: identity.owner.canonicalID)
-            root.key = accounts.configuredKey(identity.accessKey)
-            return (root, nil)
+            return (.root(account: AccountID(of: identity.owner).text, canonicalID: identity.owner.canonicalID), nil)
         }
         let newest = try renew(recorded, accessKey: identity.accessKey, nowMilliseconds: nowMilliseconds, isOnWorker: true)
         return (newest.caller, newest.grounds)

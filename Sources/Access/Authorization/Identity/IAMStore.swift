@@ -41,7 +41,6 @@ package final class IAMStore<Engine: ObjectEngine>: Sendable {
         let owners = accounts.owners
         var directory = IAMDirectory(records, cache: policies, canonicalID: { owners[$0]?.canonicalID })
         directory.payer = account.name
-        directory.configuredKey = { [accounts] in accounts.configuredKey($0) }
         return directory
     }
 }

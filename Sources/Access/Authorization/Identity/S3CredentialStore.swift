@@ -1,5 +1,4 @@
 import AccessPolicy
-import Crypto
 import Fairness
 import IAM
 package import MetadataState
@@ -104,12 +103,6 @@ package struct S3CredentialStore: Sendable {
     /// The account whose key of the configuration it is.
     func configuredAccount(accessKey: String) -> String? {
         credentials[accessKey].map { AccountID(of: $0.owner).text }
-    }
-
-    func configuredKey(_ accessKey: String) -> SessionKey? {
-        credentials[accessKey].map {
-            SessionKey(id: accessKey, secretDigest: Array(SHA256.hash(data: Array($0.secretKey.utf8))))
-        }
     }
 
     /// For each step of a request that can take long. It looks at the newest state that this node has.
