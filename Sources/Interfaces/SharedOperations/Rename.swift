@@ -188,9 +188,12 @@ extension ObjectOperations {
         part.read.consistency = .linearizable
         (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
         var right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
-        if let grounds = request.right?.grounds {
-            guard right.grounds == nil || right.grounds == grounds else { throw .accessChanged }
-            right.access = nil
+        if request.right?.grounds != nil { right.access = nil }
+        // A part that publishes the object also rests on the account's public access block.
+        if let own = right.grounds {
+            var all = bucket.cause?.grounds ?? own
+            guard all.add(own) else { throw .accessChanged }
+            bucket.cause?.grounds = all
         }
         guard right.documents == bucket.documents, right.access == nil || bucket.access == nil || right.access == bucket.access
         else { throw .accessChanged }
