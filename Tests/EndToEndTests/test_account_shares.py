@@ -35,6 +35,10 @@ def pools(server):
     return {pool: float(value) for pool, value in samples}
 
 
+def waiting(server):
+    return float(re.search(r"^rustfs_metadata_client_memory_waiting_requests (\S+)", server.admin("/metrics")[1], re.MULTILINE)[1])
+
+
 def assert_another_account_is_served(server):
     client = LightClient(server.address[1], "127.0.0.1", *USERS["alice"])
     assert client.request("PUT", "/modest").status == 200
@@ -49,6 +53,7 @@ def assert_another_account_is_served(server):
 
 def assert_all_comes_back(server):
     wait_until(lambda: set(pools(server).values()) == {0}, 30, lambda: str(pools(server)))
+    wait_until(lambda: waiting(server) == 0, 30, "no request waits")
 
 
 def unread_calls(server, method, message):
@@ -103,6 +108,7 @@ def test_unread_results_and_streams(start):
 
         wait_until(is_refused, 30, "the calls fill their share")
         assert pools(server)["calls"] < 9 * MIB
+        assert waiting(server) > 0
     assert_all_comes_back(server)
 
 

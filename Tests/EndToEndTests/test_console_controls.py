@@ -237,6 +237,16 @@ def test_a_bucket_gets_a_lock_an_encryption_and_a_quota(console, node, s3):
     console.press("Edit", console.row("vault"))
     console.answer("Save", {"Size": ""})
     expect(console.row("vault")).to_have_count(0)
+    console.press("Edit", console.row("bob"))
+    console.answer("Save", {"Metadata in MiB": 0.0001})
+    store = Store(node.grpc_address, "bob")
+    store.metadata += [("x-rustfs-request-id", "retried"), ("x-rustfs-attempt", "1")]
+    store.GrantLease(ttl_ms=1000)
+    console.follow("Overview")
+    console.sees("The lasting request ids of bob")
+    console.follow("Show quotas")
+    console.press("Edit", console.row("bob"))
+    console.answer("Save", {"Metadata in MiB": ""})
 
 
 def test_an_object_with_its_clients_key_has_a_page(console, node, s3, bucket):

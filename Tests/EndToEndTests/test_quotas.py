@@ -176,12 +176,16 @@ def test_concurrent_uploads_through_three_nodes_fill_a_quota_exactly(own_cluster
     cluster.wait_until_equal()
     near = wait_until(lambda: ask(follower, "GET", "/metadata/status")[1].get("quotas_near_limit"), 20, "quotas in the status")
     assert [each["name"] for each in near] == ["small"]
-    quota(follower, "set", "--account", clients[0].list_buckets()["Owner"]["ID"], "--metadata", "100")
+    quota(follower, "set", "--account", clients[0].list_buckets()["Owner"]["ID"], "--metadata", "10")
     store = Store(follower.grpc_address)
     store.metadata += [("x-rustfs-request-id", "retried"), ("x-rustfs-attempt", "1")]
     store.DeleteObject(bucket="small", key="absent")
     wanted = ("Quota of bucket small: 93% used", "Lifecycle is paused", ": lasting_request_bytes ")
-    wait_until(lambda: all(text in rustfs_admin("metadata", "status", node=follower).out for text in wanted), 20, wanted)
+
+    def status():
+        return rustfs_admin("metadata", "status", node=follower).out
+
+    wait_until(lambda: (shown := status()) and all(text in shown for text in wanted), 20, status)
 
 
 def test_a_rewind_that_runs_out_of_room_says_how_to_go_on(node):
