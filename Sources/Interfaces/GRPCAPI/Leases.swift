@@ -124,6 +124,8 @@ extension MetadataService {
                 times = times.dropFirst(leases.count)
                 try await writer.write(response)
             }
+            // It takes no turns, or its own account's backlog could make leases expire.
+            if count >= 100 { await context.peer.makeWay() }
             if next == nil { next = try await requests.next() }
         }
     }

@@ -24,6 +24,8 @@ extension MetadataService {
                     try await commit(message, by: caller, &place)
                 }
                 place = nil
+                let turn = await turnToAnswer(made.replies, context)
+                defer { turn?.end() }
                 do throws(S3Error) { return try await response(to: message, made, context) } catch { throw error.afterWriting }
             } catch {
                 throw GRPCStatus(error, operation: place)
@@ -113,6 +115,18 @@ extension MetadataService {
             if origins[change].isGuard { throw .accessChanged }
             throw access.disclosing(S3Error(error, for: request), to: request)
         }
+    }
+
+    /// A short request can have a long response. The transaction is done, so this must not refuse it.
+    private func turnToAnswer(_ replies: [MetadataReply], _ context: GRPCContext) async -> AccountTurns.Turn? {
+        guard let turns = objects.turns else { return nil }
+        var byteCount = 0
+        for case .read(let read?) in replies { byteCount += read.record.count + read.manifest.count + read.body.count }
+        guard byteCount >= byteCountMaxAtOnce, let turn = await turns.line(of: account(of: context) ?? "").take() else {
+            return nil
+        }
+        await context.peer.makeWay()
+        return turn
     }
 
     private func response(
