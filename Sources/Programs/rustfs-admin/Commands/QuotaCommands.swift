@@ -111,7 +111,9 @@ struct QuotaCommands: ParsableCommand {
 extension AdminCommand {
     fileprivate func apply(_ change: QuotaChange, _ client: AdminClient) async throws(AdminFailure) {
         let quota: QuotaDocument = try await document(client, "/quotas", posting: AdminJSON.encode(change))
-        let warning = quota.usedPercent >= 100 ? ["The quota is full: new objects are refused, and deletes still work."] : []
+        var stored = quota
+        stored.usedRequestBytes = nil
+        let warning = stored.usedPercent >= 100 ? ["The quota is full: new objects are refused, and deletes still work."] : []
         connection.output.show(json: AdminJSON.encode(quota), lines: [quota.line] + warning)
     }
 }
