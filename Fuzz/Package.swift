@@ -29,7 +29,9 @@ let package = Package(
         .target(name: "ObjectDataStore", dependencies: ["Checksum", "FileAccess", "BodyIdentity"]),
         .target(
             name: "MetadataState",
-            dependencies: ["KeyValueStore", "BodyIdentity", .product(name: "NIOCore", package: "swift-nio")],
+            dependencies: [
+                "KeyValueStore", "BodyIdentity", "Checksum", "Crypto", .product(name: "NIOCore", package: "swift-nio"),
+            ],
             swiftSettings: [.enableExperimentalFeature("Lifetimes")]),
         .target(
             name: "Backup",

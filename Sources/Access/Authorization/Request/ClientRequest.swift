@@ -70,12 +70,6 @@ package struct ClientRequest: Sendable {
     /// False: the caller is a root user, and the bucket has no documents.
     package var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
 
-    /// Whether its policies are so large that other requests should run between two decisions.
-    package var isCostlyToDecide: Bool {
-        let own: Int = identity.recorded?.policyByteCount ?? 0
-        return own + (right?.held?.rules.policy?.byteCount ?? 0) > PolicyBudget.costlyByteCount
-    }
-
     /// Whoever is admitted by documents or access records is held to the newest ones, on a node that is cut off, too.
     package mutating func admit(_ right: BucketRight) {
         self.right = right

@@ -90,3 +90,11 @@ extension S3Error {
         "SlowDown", .serviceUnavailable, "The account uses too many large policies at once. Please reduce your request rate.",
         headers: [Detail("Retry-After", "1")])
 }
+
+extension ClientRequest {
+    /// Whether its policies are so large that other requests should run between two decisions.
+    package var isCostlyToDecide: Bool {
+        let own: Int = identity.recorded?.policyByteCount ?? 0
+        return own + (right?.held?.rules.policy?.byteCount ?? 0) > PolicyBudget.costlyByteCount
+    }
+}

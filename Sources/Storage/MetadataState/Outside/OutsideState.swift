@@ -149,9 +149,3 @@ extension BucketPlacement: OutsideCounted {
         for name in [place?.store, job?.target.store] { state.update(store: name) { $0.placementCount &+= step } }
     }
 }
-
-extension PartTask: OutsideCounted {
-    func count(in state: inout OutsideState, times: Int) {
-        BucketPlacement(bucket: bucket, place: nil, job: move).count(in: &state, times: times)
-    }
-}

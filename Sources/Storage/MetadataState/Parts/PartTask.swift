@@ -80,3 +80,9 @@ struct PartNumbers: Hashable, Sendable {
 
     private static func mask(_ number: UInt16) -> UInt8 { 1 << UInt8(number % 8) }
 }
+
+extension PartTask: OutsideCounted {
+    func count(in state: inout OutsideState, times: Int) {
+        BucketPlacement(bucket: bucket, place: nil, job: move).count(in: &state, times: times)
+    }
+}

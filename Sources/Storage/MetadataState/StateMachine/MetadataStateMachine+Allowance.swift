@@ -122,3 +122,25 @@ extension MetadataStateMachine {
         return .done
     }
 }
+
+extension MetadataChange {
+    /// It deletes, protects, or may take a right away, so a full allowance lets it through. Each of these can add only a bounded
+    /// amount for each record that was admitted before.
+    var passesFullAllowance: Bool {
+        switch self {
+        case .deleteObject, .deleteBucket, .abortMultipartUpload, .expireObjects, .revokeLease, .acknowledgeReleased,
+            .completeMultipartUpload, .setObjectLock, .rewrapKey, .checkObject:
+            true
+        // Narrowing a grant can split it in two.
+        case .setObjectACL(let request): request.accessControlList.utf8.count <= 512
+        case .setBucketDocument(let request):
+            switch request.kind {
+            case .policy, .publicAccessBlock, .accessControlList, .ownershipControls: true
+            // A few rules are how one gets rid of old versions.
+            case .lifecycle: request.bytes.count <= 4096
+            case .cors, .notification, .encryption: false
+            }
+        default: false
+        }
+    }
+}
