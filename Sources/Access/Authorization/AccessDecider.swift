@@ -185,8 +185,10 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package func check(prefixes: ArraySlice<String>, for request: ClientRequest) async throws(S3Error) {
         guard !prefixes.isEmpty, let right = request.right, request.isDecidedByPolicies else { return }
         let rules = self.rules(of: right)
-        try await deciding(for: request) { () throws(S3Error) in
-            for prefix in prefixes {
+        // One at a time, so that clients that have left leave little work behind.
+        for prefix in prefixes {
+            if Task.isCancelled { throw S3Error("RequestTimeout", .badRequest, "The client left while its request waited.") }
+            try await deciding(for: request) { () throws(S3Error) in
                 let listing = request.listing(request.operation, prefix: prefix)
                 guard rules.admits(listing, to: request.bucket, of: right.bucketOwner) else { throw S3Error.accessDenied() }
             }
