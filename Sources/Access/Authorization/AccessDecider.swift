@@ -187,7 +187,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let rules = self.rules(of: right)
         // One at a time, so that clients that have left leave little work behind.
         for prefix in prefixes {
-            if Task.isCancelled { throw S3Error("RequestTimeout", .badRequest, "The client left while its request waited.") }
+            if Task.isCancelled { throw .clientLeft }
             try await deciding(for: request) { () throws(S3Error) in
                 let listing = request.listing(request.operation, prefix: prefix)
                 guard rules.admits(listing, to: request.bucket, of: right.bucketOwner) else { throw S3Error.accessDenied() }

@@ -44,9 +44,9 @@ extension MetadataService {
         for (index, operation) in message.operations.enumerated() {
             place = index
             // Many decisions take long, and other requests wait.
-            if index % 50 == 49 || steps.last?.request.isCostlyToDecide == true { await caller.context.peer.makeWay() }
+            if index % 50 == 49 { await caller.context.peer.makeWay() }
             var step = try Step(operation, by: caller)
-            if let right = access.rightAtHand(of: step.request) {
+            if let right = try await rightAtHand(of: step.request, after: steps.last?.request) {
                 step.request.admit(right)
             } else {
                 step.request = try await access.admitted(step.request)
@@ -69,6 +69,15 @@ extension MetadataService {
         ) { steps throws(S3Error) in try await commit(steps, contents, from: caller.context.peer, &place) }
     }
 
+    /// A thousand decisions by large policies take seconds, which no event loop can spare.
+    private func rightAtHand(of request: ClientRequest, after previous: ClientRequest?) async throws(S3Error) -> BucketRight? {
+        guard let previous, previous.isCostlyToDecide else { return access.rightAtHand(of: request) }
+        if Task.isCancelled { throw .clientLeft }
+        return try await access.deciding(for: previous) { [access] () throws(S3Error) -> BucketRight? in
+            access.rightAtHand(of: request)
+        }
+    }
+
     private func commit(
         _ steps: [Step], _ contents: [PutContent], from peer: GRPCPeer, _ place: inout Int?
     ) async throws(S3Error) -> Committed {
@@ -79,7 +88,7 @@ extension MetadataService {
         var written = Set<ObjectName>(minimumCapacity: steps.count)
         for (index, step) in steps.enumerated() {
             place = index
-            if index % 50 == 49 { await peer.makeWay() }
+            if index % 50 == 49 || step.request.isCostlyToDecide { await peer.makeWay() }
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
             let looking = try await looking(for: step)
             if looking.request.right?.dependsOnObject == true {

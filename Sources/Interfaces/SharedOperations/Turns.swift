@@ -12,9 +12,7 @@ extension ObjectOperations {
         guard let line = line(of: identity) else { return try await step() }
         return try await line.run { (hasWaited: Bool) async throws(S3Error) -> Value in
             if hasWaited {
-                if Task.isCancelled {
-                    throw S3Error("RequestTimeout", .badRequest, "The client left while its request waited.")
-                }
+                if Task.isCancelled { throw .clientLeft }
                 try await access.credentials.requireValid(identity)
             }
             return try await step()

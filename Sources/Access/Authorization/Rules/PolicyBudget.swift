@@ -86,6 +86,7 @@ package final class PolicyBudget: Sendable {
 }
 
 extension S3Error {
+    package static let clientLeft = S3Error("RequestTimeout", .badRequest, "The client left while its request waited.")
     package static let policiesTooCostly = S3Error(
         "SlowDown", .serviceUnavailable, "The account uses too many large policies at once. Please reduce your request rate.",
         headers: [Detail("Retry-After", "1")])
