@@ -100,7 +100,7 @@ def run_row(row: Row, account: str, nodes: Nodes, modest: Modest, options: argpa
             result.entry_ms = 1000 * min(float(bound) for bound, count in added.items() if count >= added["+Inf"])
     except Failed as error:
         result.problems.append(f"{stage}: {error}")
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001  The row fails, and the others still run.
         result.problems.append(f"{stage}: {error!r}")
     result.seconds = time.monotonic() - start
     result.peak_mib = nodes.take_peak_mib()
