@@ -19,6 +19,8 @@ package final class LifecycleWorker: Sendable {
 
     /// How often it looks for work, and how long a bucket's turn lasts, so that a large bucket delays no other.
     private static let turn = Duration.seconds(1)
+    /// Scans that are kept between turns, each with its bucket's rules. The others resume from their stored progress.
+    private static let keptScanCountMax = 64
     /// About a millisecond of reading.
     private static let stepRecordCount = 1000
     /// Clients' writes wait while a step is applied, so steps are smaller and rests longer while there are any.
@@ -73,6 +75,7 @@ package final class LifecycleWorker: Sendable {
                     // The rules have changed, the bucket is gone, or lifecycle is paused.
                     if ![.accessChanged, .noSuchBucket, .preconditionFailed].contains(error.code) { fail(error) }
                 }
+                if unfinished.count > Self.keptScanCountMax { unfinished[name] = nil }
             }
             scans = unfinished
             if scans.isEmpty { try? await Task.sleep(for: Self.turn * (hasFailed ? 5 : 1)) }
