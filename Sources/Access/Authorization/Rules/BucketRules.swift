@@ -43,7 +43,7 @@ package struct BucketRules: Sendable {
 
 extension BucketRules {
     /// Without the lifecycle and CORS rules, which can be large and decide nothing.
-    var essentials: BucketRules {
+    package var essentials: BucketRules {
         var rules = self
         (rules.cors, rules.settings) = (nil, BucketSettings(encryption: settings.encryption))
         return rules

@@ -101,7 +101,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
                 let info = try await engine.getBucket(BucketReference(name: name, requiredOwner: nil), read: .eventual)
                 guard !request.bucket.isEmpty || info.owner.canonicalID == request.identity.owner.canonicalID else { return }
                 let rules = try await access.rules(of: info)
-                buckets[info.id] = (info, rules)
+                buckets[info.id] = (info, rules.essentials)
                 return
             } catch {
                 let failure = S3Error(error, for: request)
