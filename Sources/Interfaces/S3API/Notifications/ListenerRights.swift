@@ -8,6 +8,8 @@ import TextFormats
 struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
     private static var decisionPause: Duration { .seconds(3) }
+    /// Each listener has its own table. Buckets beyond this number are looked up when they change, if they still exist.
+    private static var bucketCountMax: Int { 1000 }
 
     private let access: AccessDecider<Engine>
     private let clock: @Sendable () -> UInt64
@@ -34,16 +36,11 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
             try await lookUp(request.bucket)
             return
         }
-        var next: String? = ""
-        while let after = next {
-            let page = try await request.answering { () async throws(EngineError) in
-                try await access.engine.listBuckets(
-                    ListBuckets(owner: request.identity.owner.canonicalID, startAfter: after, maxBuckets: 1000), read: .eventual
-                )
-            }
-            for info in page.buckets { try await lookUp(info.name) }
-            next = page.nextStartAfter
+        let listing = ListBuckets(owner: request.identity.owner.canonicalID, startAfter: "", maxBuckets: Self.bucketCountMax)
+        let page = try await request.answering { () async throws(EngineError) in
+            try await access.engine.listBuckets(listing, read: .eventual)
         }
+        for info in page.buckets { try await lookUp(info.name) }
     }
 
     /// The one bucket that it listened to is gone, and that has been told.
@@ -73,6 +70,8 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
             if isPermitted { permitted.append((change, info)) }
             if change.record.kind == .bucketDeleted { buckets[id] = nil }
         }
+        let excess = max(0, buckets.count - Self.bucketCountMax)
+        for id in Array(buckets.keys.lazy.filter { [verdicts] in verdicts[$0] == nil }.prefix(excess)) { buckets[id] = nil }
         return permitted
     }
 
