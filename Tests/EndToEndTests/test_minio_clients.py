@@ -130,6 +130,17 @@ def test_a_listener_ends_with_its_presigned_url(server, bucket):
     assert list(Listener(server, bucket, target=f"{url.path}?{url.query}").events()) == []
 
 
+def test_a_listener_hears_of_more_buckets_than_it_remembers(own_server):
+    server = own_server.start()
+    names = [f"many-{number:04}" for number in range(1003)]
+    for name in names:
+        assert raw(server, "PUT", f"/{name}").status == 200
+    events = Listener(server, "").events()
+    for name in names[998:] * 2:
+        assert raw(server, "PUT", f"/{name}/k").status == 200
+        assert next(events) == ("s3:ObjectCreated:Put", name, "k")
+
+
 def test_a_listener_without_a_bucket_hears_of_those_of_its_account_that_it_may(own_server):
     server = own_server.start()
     s3, alice = make_client(server), make_client(server, "alice")

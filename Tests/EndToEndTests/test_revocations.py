@@ -166,3 +166,16 @@ def test_every_interface_waits_for_large_policies(nodes):
         text = policy(Action="*", Resource=["*", *(f"arn:aws:s3:::{number}/{place}" for place in range(200))])
         iam.put_user_policy(UserName="cold", PolicyName="own", PolicyDocument=text)
         call()
+
+
+def test_large_policies_decide_each_operation_of_a_transaction(nodes):
+    leader, _ = nodes
+    keys, iam = make_user(leader, "heavy", {"Action": "*"}), make_client(leader, service="iam")
+    for number in range(3):
+        text = policy("Deny", Action="*", Resource=[f"arn:aws:s3:::heavy/{number}/{place}" for place in range(250)])
+        iam.attach_user_policy(UserName="heavy", PolicyArn=iam.create_policy(PolicyName=f"p{number}", PolicyDocument=text)["Policy"]["Arn"])
+    store = Store(leader.grpc_address, keys)
+    store.CreateBucket(bucket="heavy")
+    for last, expected in [("2/249", "AccessDenied"), ("2/250", "OK")]:
+        puts = [{"put": {"object": {"bucket": "heavy", "key": key}, "data": b""}} for key in ("first", last)]
+        assert code(store.Commit, operations=puts) == expected
