@@ -389,7 +389,8 @@ def test_nodes_that_are_configured_differently_found_no_cluster(own_cluster):
     for node in cluster.nodes:
         node.start()
     wait_until(lambda: "A peer is configured with a different node list" in cluster.nodes[0].log(), 20, "the log names it")
-    assert cluster.nodes[0].status()["state"] == "forming" and not cluster.nodes[0].is_ready()
+    # A node talks to its peers before it opens its admin port.
+    assert wait_until(cluster.nodes[0].status, 60, cluster.nodes[0].log)["state"] == "forming" and not cluster.nodes[0].is_ready()
     assert odd.stop() == 0
     cluster.write_configuration(odd)
     odd.start()
