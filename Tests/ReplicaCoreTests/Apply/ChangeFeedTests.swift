@@ -71,6 +71,9 @@ struct ChangeFeedTests {
             #expect(try keptCount(bytes: bytes, since: time) == count)
             #expect(try keptCount(bytes: bytes - 1, since: 0) == count - 1)
             #expect(try keptCount(bytes: .max, since: time + 1) == count - 1)
+            let first = all[all.count - count].position
+            let start = try reader.changesStart(keepingByteCount: 0, without: ExpiredChanges(), sparingAfter: first.index - 1)
+            #expect((start ?? all[0].position).index == first.index, "recent changes stay beyond the size")
         }
     }
 

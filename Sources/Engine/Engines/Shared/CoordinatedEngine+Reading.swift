@@ -129,11 +129,12 @@ extension CoordinatedEngine {
     }
 
     /// Where the change feed has to begin to have no more than so many bytes and nothing expired; nil: it is so already.
+    /// - Parameter index: later changes stay, however large they are.
     package func changesStart(
-        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges
+        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges, sparingAfter index: UInt64
     ) async throws(EngineError) -> CommitPosition? {
-        try await read(.eventual) { reader throws(MetadataReadError) in
-            try reader.metadata.changesStart(keepingByteCount: byteCount, without: expired)
+        try await scan(.eventual) { reader throws(MetadataReadError) in
+            try reader.metadata.changesStart(keepingByteCount: byteCount, without: expired, sparingAfter: index)
         }
     }
 

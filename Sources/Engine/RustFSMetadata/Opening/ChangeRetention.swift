@@ -5,7 +5,8 @@ import MetadataState
 /// Has the change feed forget what is older, or more, than the configuration keeps. One node does it for all, so that all keep the same
 /// whatever each is configured for.
 package struct ChangeRetention: Sendable {
-    private static let period = Duration.seconds(60)
+    /// Every change stays for at least one period, so that a burst of writes cannot overtake a reader that keeps up.
+    private static let period = Duration.seconds(30)
 
     private let byteCountMax: UInt64
     private let ageMillisecondsMax: UInt64
@@ -23,16 +24,20 @@ package struct ChangeRetention: Sendable {
     package func run(on engine: some CoordinatedEngine) async {
         let start = ContinuousClock.now
         var ages = ChangeAges(ageMillisecondsMax: ageMillisecondsMax)
+        var index: UInt64 = 0
         // Every node keeps track, because any may come to be in charge.
         func expired() async throws(EngineError) -> ExpiredChanges {
-            let index = try await engine.index(of: .eventual)
+            index = try await engine.index(of: .eventual)
             return ages.expired(after: UInt64(start.duration(to: .now).milliseconds), index: index, time: engine.time)
         }
         _ = try? await expired()
         while (try? await Task.sleep(for: Self.period)) != nil {
             do throws(EngineError) {
+                let earlierIndex = index
                 let old = try await expired()
-                guard isInCharge(), let position = try await engine.changesStart(keepingByteCount: byteCountMax, without: old)
+                guard isInCharge(),
+                    let position = try await engine.changesStart(
+                        keepingByteCount: byteCountMax, without: old, sparingAfter: earlierIndex)
                 else { continue }
                 try await engine.write(TrimChanges(before: position))
             } catch {

@@ -117,7 +117,7 @@ extension MetadataReader {
     /// See `CoordinatedEngine.changesStart`. It looks at some forty changes, and at those that go by their dates.
     @specialized(where Reader == RocksDBSnapshot)
     package func changesStart(
-        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges
+        keepingByteCount byteCount: UInt64, without expired: ExpiredChanges, sparingAfter index: UInt64 = .max
     ) throws(MetadataReadError) -> CommitPosition? {
         guard let history = try changeHistory() else { return nil }
         var cursor = try cursor(in: KeySchema.changes, from: KeySchema.change(history.start), to: KeySchema.pastChanges)
@@ -127,7 +127,7 @@ extension MetadataReader {
         let end = last.precedingByteCount + cursor.withValue { UInt64($0.byteCount) }
         guard let lastIndex = cursor.withKey({ KeySchema.changePosition(in: $0) })?.index else { return nil }
         // The first index from which on everything is kept: below it, and at `high`, that is known.
-        var (low, high) = (history.start.index, lastIndex + 1)
+        var (low, high) = (history.start.index, min(lastIndex, index) + 1)
         while low < high {
             let middle = low + (high - low) / 2
             let key = KeySchema.change(CommitPosition(index: middle, offset: 0))
