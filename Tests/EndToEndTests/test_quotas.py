@@ -131,6 +131,31 @@ def test_an_allowance_bounds_metadata_and_request_records(node):
     commit("second")
 
 
+def test_a_lost_answer_is_repeated_while_request_records_are_full(node):
+    store, target = Store(node.grpc_address, "bob"), {"bucket": "retries", "key": "k"}
+
+    def attempt(request_id, number=0):
+        store.metadata[1:] = [("x-rustfs-request-id", request_id), ("x-rustfs-attempt", str(number))]
+        return store
+
+    store.CreateBucket(bucket="retries")
+    store.PutObject(object=target, data=bytes(100_000))
+    for name in "abc":
+        attempt(name).Commit(operations=[{"get": target}] * 8 + [{"delete": target | {"key": "absent"}}])
+    deleted = attempt("answer lost").DeleteObject(**target)
+    attempt("again").PutObject(object=target, data=b"newer")
+    quota(node, "set", "--account", CANONICAL_IDS["bob"], "--metadata", "10")
+    try:
+        assert attempt("answer lost", 1).DeleteObject(**target).revision == deleted.revision
+        # These cannot rule out an earlier attempt without a lasting record.
+        assert failure(lambda: attempt("request lost", 1).DeleteObject(**target))[0] == "UNKNOWN"
+        assert failure(lambda: attempt("answer lost", 2).DeleteObject(**target))[0] == "UNKNOWN"
+        assert store.GetObject(**target).data == b"newer"
+        assert attempt("new call").DeleteObject(**target).revision
+    finally:
+        quota(node, "clear", "--account", CANONICAL_IDS["bob"])
+
+
 def test_one_limit_changes_without_the_other_and_is_audited(node):
     make_client(node).create_bucket(Bucket="limits")
     for option, text, expected in (

@@ -36,12 +36,7 @@ extension MetadataService {
             let attempt = try id.attempt(at: message, by: caller, isCharged: engine.canStore(.allowances))
             caller.attempt = attempt
             do throws(EngineError) { try await coordinator.engine.requireCoordination() } catch { throw S3Error(error) }
-            if id.number > 0 {
-                do throws(EngineError) { try await engine.write(FenceRequest(attempt: attempt)) } catch { throw S3Error(error) }
-                // After its own write, this node knows of every earlier revocation.
-                try await authority.credentials.requireValid(caller.identity)
-                replies = try await recordedReplies(to: attempt)
-            }
+            if id.number > 0 { replies = try await fence(before: attempt, by: caller) }
         } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
         if let replies { return try await replay(replies) }
         do throws(S3Error) { return try await writeInTurn(caller) } catch {
@@ -71,6 +66,21 @@ extension MetadataService {
                 }
             } catch { throw GRPCStatus(error) }
         }
+    }
+
+    /// - Returns: the replies to an earlier attempt. Nil: none has succeeded, and none will.
+    private func fence(before attempt: RequestAttempt, by caller: Caller) async throws(S3Error) -> [MetadataReply]? {
+        var lackOfRoom: S3Error?
+        do throws(EngineError) { try await engine.write(FenceRequest(attempt: attempt)) } catch {
+            // If the only earlier attempt has succeeded, nothing is left to fence off.
+            guard error.code == .quotaExceeded, attempt.number == 1 else { throw S3Error(error) }
+            lackOfRoom = S3Error(error)
+        }
+        // After its own write, this node knows of every earlier revocation.
+        try await authority.credentials.requireValid(caller.identity)
+        if let replies = try await recordedReplies(to: attempt) { return replies }
+        if let lackOfRoom { throw lackOfRoom }
+        return nil
     }
 
     /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.

@@ -40,7 +40,7 @@ extension MetadataStateMachine {
         if measure(total) < limit { return nil }
         let own: RequestUse = try writer.record(KeySchema.requestUse(of: account, user: attempt.user)) ?? RequestUse()
         if RequestUse.hasRoom(own: measure(own), total: measure(total), limit: limit) { return nil }
-        return EngineError(.quotaExceeded, "the user's allowance for request ids is used up; wait, or send no request id")
+        return EngineError(.quotaExceeded, "the user's allowance for request ids is used up; wait, or have it raised")
     }
 
     /// Changes a record together with the totals of its account and its user.
