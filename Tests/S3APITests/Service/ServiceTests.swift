@@ -209,6 +209,12 @@ struct MetadataErrorMappingTests {
         #expect(error.headers.contains { $0.name == "Retry-After" } == (status == 503))
     }
 
+    @Test("BucketNotEmpty mentions uploads only if they are the cause")
+    func unfinishedUploads() {
+        #expect(S3Error(EngineError(.bucketNotEmpty)).message == "The bucket you tried to delete is not empty")
+        #expect(S3Error(EngineError(.bucketNotEmpty, "too many uploads are in progress")).message.contains("multipart uploads"))
+    }
+
     @Test("What broke inside is for the log, not for the client")
     func secrecy() {
         for code in [EngineError.Code.corruption, .ioError, .noSpace, .unavailable, .unknownOutcome] {

@@ -26,7 +26,8 @@ extension S3Error {
                 "BucketAlreadyOwnedByYou", .conflict,
                 "Your previous request to create the named bucket succeeded and you already own it.", details: named)
         case .bucketNotEmpty:
-            self.init("BucketNotEmpty", .conflict, "The bucket you tried to delete is not empty", details: named)
+            let cause = error.detail.isEmpty ? "" : ": \(error.detail). Abort its unfinished multipart uploads first."
+            self.init("BucketNotEmpty", .conflict, "The bucket you tried to delete is not empty" + cause, details: named)
         case .noSuchKey:
             self.init(
                 "NoSuchKey", .notFound, "The specified key does not exist.", details: keyed,
