@@ -1,6 +1,7 @@
 import Engines
 import Logging
 import MetadataState
+import NIOCore
 import Synchronization
 import Testing
 
@@ -70,6 +71,32 @@ final class DeadlineTests: Sendable {
         #expect(try bed.check().problems == [])
     }
 
+    @Test("Only so many scans are kept between turns, and the others finish from their stored progress")
+    func keptScans() async throws {
+        try await open(day: 0) { engine in
+            let rule = LifecycleRule(id: "r", filter: LifecycleFilter(prefix: []), expirationDays: 1)
+            let document = LifecycleConfiguration(rules: [rule]).encode()
+            for name in ["first", "second", "third"] {
+                let bucket = BucketReference(name: name, requiredOwner: nil)
+                try await engine.write(CreateBucket(name: name, owner: EngineBed.owner, location: ""))
+                // More than one step deletes.
+                for number in 0..<40 {
+                    let put = PutObject(
+                        bucket: bucket, key: try ObjectKey(Array("\(number)".utf8)), body: .inline(ByteBuffer(string: "x")),
+                        etag: EntityTag(high: 1, low: 1), owner: EngineBed.owner, conditions: WriteConditions())
+                    _ = try await engine.write(put)
+                }
+                try await engine.write(SetBucketDocument(bucket: bucket, kind: .lifecycle, bytes: document))
+            }
+        }
+        try await open(day: 2) { engine in
+            let worker = LifecycleWorker(
+                logger: bed.configuration().logger, turn: .zero, keptScanCountMax: 2, isInCharge: { true })
+            #expect(try await pass(engine, of: [worker]) == LifecycleTotals(objectCount: 120, byteCount: 120))
+            #expect(worker.figures.keptScanCountPeak == 2)
+        }
+    }
+
     private func set(day: UInt64) { clock.withLock { $0 = Self.start + day * LifecycleDay.real.milliseconds } }
 
     private func open(day: UInt64, _ body: (LocalEngine) async throws -> Void) async throws {
@@ -80,14 +107,18 @@ final class DeadlineTests: Sendable {
     /// Runs two workers until today's pass is done.
     private func pass(_ engine: LocalEngine) async throws -> LifecycleTotals {
         let worker = LifecycleWorker(logger: bed.configuration().logger, isInCharge: { true })
-        return try await withThrowingTaskGroup(of: Void.self) { group in
+        return try await pass(engine, of: [worker, worker])
+    }
+
+    private func pass(_ engine: LocalEngine, of workers: [LifecycleWorker]) async throws -> LifecycleTotals {
+        try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
-            for _ in 0..<2 { group.addTask { await worker.run(on: engine) } }
+            for worker in workers { group.addTask { await worker.run(on: engine) } }
             while true {
-                let progress = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
-                    try reader.metadata.lifecycleProgress()[0]
+                let (progress, totals) = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                    (try reader.metadata.lifecycleProgress(), try reader.metadata.lifecycleState().totals)
                 }
-                if !progress.place.isDue(at: engine.passedMilliseconds, day: .real) { return progress.totals }
+                if !progress.contains(where: { $0.place.isDue(at: engine.passedMilliseconds, day: .real) }) { return totals }
                 try await Task.sleep(for: .milliseconds(2))
             }
         }

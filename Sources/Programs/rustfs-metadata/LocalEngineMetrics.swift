@@ -17,19 +17,30 @@ extension PrometheusMetricsFactory {
             ]
         }
         registerCollector {
-            var samples: [MetricSample] = []
-            for owner in owners {
-                let request = ListBuckets(owner: owner, maxBuckets: Self.bucketCountMax)
-                guard let page = try? await engine.listBuckets(request, read: .eventual) else { continue }
-                for bucket in page.buckets where samples.count < 3 * Self.bucketCountMax {
-                    let reference = BucketReference(name: bucket.name, requiredOwner: nil)
-                    // A bucket may be gone by now.
-                    guard let usage = try? await engine.bucketUsage(reference, read: .eventual) else { continue }
-                    samples += Self.samples(of: usage, bucket: bucket.name)
-                }
+            let samples: [MetricSample]? = try? await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                try Self.bucketSamples(of: owners, reader.metadata)
             }
-            return samples
+            return samples ?? []
         }
+    }
+
+    /// Reads the buckets once, because a listing for each owner would pass over those of all the others.
+    private static func bucketSamples(
+        of owners: [String], _ reader: MetadataReader<RocksDBSnapshot>
+    ) throws(MetadataReadError) -> [MetricSample] {
+        var counts: [String: Int] = [:]
+        let found = try reader.buckets(where: { record in
+            counts[record.owner.canonicalID, default: 0] += 1
+            return counts[record.owner.canonicalID, default: 0] <= bucketCountMax
+        })
+        var byOwner = Dictionary(grouping: found) { $0.record.owner.canonicalID }
+        var all: [MetricSample] = []
+        for owner in owners {
+            for (name, record) in byOwner.removeValue(forKey: owner) ?? [] where all.count < 3 * bucketCountMax {
+                if let usage = try? reader.usage(of: record) { all += samples(of: usage, bucket: name) }
+            }
+        }
+        return all
     }
 
     /// What the engine itself records, by swift-metrics, which knows no help texts.

@@ -15,12 +15,16 @@ package final class LifecycleWorker: Sendable {
         package var sparedCount: UInt64 = 0
         package var transitionCount: UInt64 = 0
         package var failureCount: UInt64 = 0
+        /// The most scans that were kept from one round of turns to the next.
+        package var keptScanCountPeak = 0
     }
 
     /// How often it looks for work, and how long a bucket's turn lasts, so that a large bucket delays no other.
-    private static let turn = Duration.seconds(1)
+    private let turn: Duration
     /// Scans that are kept between turns, each with its bucket's rules. The others resume from their stored progress.
-    private static let keptScanCountMax = 64
+    private let keptScanCountMax: Int
+    /// Looking for work reads a record of every bucket with rules, so an idle worker rests this much longer for each.
+    private static let restPerBucket = Duration.microseconds(50)
     /// About a millisecond of reading.
     private static let stepRecordCount = 1000
     /// Clients' writes wait while a step is applied, so steps are smaller and rests longer while there are any.
@@ -45,9 +49,11 @@ package final class LifecycleWorker: Sendable {
     /// - Parameter skips: the buckets that this node must leave alone.
     package init(
         day: LifecycleDay = .real, logger: Logger, skips: @escaping @Sendable (String) -> Bool = { _ in false },
-        checkKey: @escaping KeyCheck = { _ in nil }, isInCharge: @escaping @Sendable () -> Bool
+        checkKey: @escaping KeyCheck = { _ in nil }, turn: Duration = .seconds(1), keptScanCountMax: Int = 64,
+        isInCharge: @escaping @Sendable () -> Bool
     ) {
         (self.day, self.logger, self.skips, self.checkKey, self.isInCharge) = (day, logger, skips, checkKey, isInCharge)
+        (self.turn, self.keptScanCountMax) = (turn, keptScanCountMax)
     }
 
     /// Returns when cancelled.
@@ -65,27 +71,31 @@ package final class LifecycleWorker: Sendable {
                 counted.withLock { $0.failureCount += 1 }
                 logger.warning("A lifecycle pass was interrupted; will retry", metadata: ["error": "\(error)"])
             }
-            var due: [String] = []
+            var due: (names: [String], bucketCount: Int) = ([], 0)
             do throws(EngineError) { due = try await dueBuckets(engine, &wasClockOff) } catch {
                 // An engine that is starting, stopping or without a quorum says so itself.
                 if error.code == .corruption || error.code == .ioError { fail(error) }
             }
-            for name in due where !Task.isCancelled && isInCharge() {
+            for name in due.names where !Task.isCancelled && isInCharge() {
                 do throws(EngineError) { unfinished[name] = try await takeTurn(in: name, scans[name], engine) } catch {
                     // The rules have changed, the bucket is gone, or lifecycle is paused.
                     if ![.accessChanged, .noSuchBucket, .preconditionFailed].contains(error.code) { fail(error) }
                 }
-                if unfinished.count > Self.keptScanCountMax { unfinished[name] = nil }
+                if unfinished.count > keptScanCountMax { unfinished[name] = nil }
             }
             scans = unfinished
-            if scans.isEmpty { try? await Task.sleep(for: Self.turn * (hasFailed ? 5 : 1)) }
+            counted.withLock { [count = scans.count] in $0.keptScanCountPeak = max($0.keptScanCountPeak, count) }
+            let rest: Duration = Self.restPerBucket * due.bucketCount
+            if scans.isEmpty { try? await Task.sleep(for: rest + (hasFailed ? turn * 5 : turn)) }
         }
     }
 
-    private func dueBuckets(_ engine: some CoordinatedEngine, _ wasClockOff: inout Bool) async throws(EngineError) -> [String] {
+    private func dueBuckets(
+        _ engine: some CoordinatedEngine, _ wasClockOff: inout Bool
+    ) async throws(EngineError) -> (names: [String], bucketCount: Int) {
         let mark = try await engine.read(.eventual) { reader throws(MetadataReadError) in try reader.metadata.timeMark() }
         let (passed, time) = (engine.passed(stored: mark), engine.time)
-        guard let mark, passed > 0, isInCharge() else { return [] }
+        guard let mark, passed > 0, isInCharge() else { return ([], 0) }
         let isClockOff = max(time.now, mark.milliseconds) > passed + Self.clockGapMillisecondsMax
         if isClockOff, !wasClockOff {
             logger.warning(
@@ -101,9 +111,13 @@ package final class LifecycleWorker: Sendable {
             try await engine.write(MarkTime(renewed))
         }
         return try await engine.scan(.eventual) { [day, skips] reader throws(MetadataReadError) in
-            if try reader.metadata.lifecycleState().isPaused { return [] }
-            return try reader.metadata.lifecycleProgress().filter { $0.place.isDue(at: passed, day: day) && !skips($0.bucket) }
-                .map(\.bucket)
+            var due: (names: [String], bucketCount: Int) = ([], 0)
+            if try reader.metadata.lifecycleState().isPaused { return due }
+            try reader.metadata.forEachLifecycleProgress { progress in
+                due.bucketCount += 1
+                if progress.place.isDue(at: passed, day: day), !skips(progress.bucket) { due.names.append(progress.bucket) }
+            }
+            return due
         }
     }
 
@@ -147,7 +161,7 @@ package final class LifecycleWorker: Sendable {
     private func takeTurn(
         in name: String, _ earlier: LifecycleScan?, _ engine: some CoordinatedEngine
     ) async throws(EngineError) -> LifecycleScan? {
-        let end = ContinuousClock.now + Self.turn
+        let end = ContinuousClock.now + turn
         var (scan, pace) = (earlier, Self.pace.busy)
         var stores = engine.storesByClass
         var expectedIndex = engine.publication.appliedIndex ?? 0
@@ -193,7 +207,7 @@ package final class LifecycleWorker: Sendable {
                     metadata: ["classes": "\(next.strandedClasses.sorted().joined(separator: ", "))"])
             }
             if isLast { return next.isDone ? nil : next }
-            try? await Task.sleep(for: min(start.duration(to: .now) * pace.rest, Self.turn))
+            try? await Task.sleep(for: min(start.duration(to: .now) * pace.rest, turn))
             let index = engine.publication.appliedIndex ?? 0
             pace = index > expectedIndex ? Self.pace.busy : Self.pace.idle
             expectedIndex = index

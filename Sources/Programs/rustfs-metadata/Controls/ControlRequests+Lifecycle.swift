@@ -8,7 +8,13 @@ import TextFormats
 
 extension ControlRequests {
     func lifecycle() async throws(AdminError) -> LifecycleDocument {
-        try await read { reader throws(MetadataReadError) in try lifecycle(in: reader) }
+        try await read { reader throws(MetadataReadError) in
+            var buckets: [LifecycleDocument.Bucket] = []
+            let passed = engine.passedMilliseconds
+            var status = try lifecycle(in: reader) { buckets.append(progress($0, passed: passed)) }
+            status.buckets = buckets.sorted { $0.bucket < $1.bucket }
+            return status
+        }
     }
 
     func pauseLifecycle(_ isPaused: Bool) async throws(AdminError) {
@@ -26,7 +32,10 @@ extension ControlRequests {
         try await change { () async throws(EngineError) in try await engine.confirmClock() }
     }
 
-    func lifecycle(in reader: Reader) throws(MetadataReadError) -> LifecycleDocument {
+    /// Counts the buckets, but leaves it to `visit` to list them.
+    func lifecycle(
+        in reader: Reader, visit: (LifecycleProgress) -> Void = { _ in }
+    ) throws(MetadataReadError) -> LifecycleDocument {
         let (state, mark) = (try reader.lifecycleState(), try reader.timeMark()?.milliseconds)
         let (passed, now) = (engine.passedMilliseconds, engine.time.now)
         var clock = LifecycleDocument.Clock(time: ISODate.text(milliseconds: now))
@@ -38,10 +47,12 @@ extension ControlRequests {
         }
         var status = LifecycleDocument(daySeconds: worker.day.milliseconds / 1000, clock: clock, totals: .init(state.totals))
         (status.paused, status.enabled, status.inCharge) = (state.isPaused, isLifecycleEnabled, engine.isInCharge)
-        let buckets = try reader.lifecycleProgress().map { progress($0, passed: passed) }
-        status.buckets = buckets.sorted { $0.bucket < $1.bucket }
-        status.bucketCount = buckets.count
-        status.pendingCount = buckets.count { $0.state == .due || $0.state == .running }
+        try reader.forEachLifecycleProgress { record in
+            let isDue = record.place.isDue(at: passed > 0 ? passed : now, day: worker.day)
+            if isDue, !readThrough.contains(record.bucket) { status.pendingCount += 1 }
+            status.bucketCount += 1
+            visit(record)
+        }
         if case let count = worker.figures.sparedCount, count > 0 { status.sparedCount = count }
         return status
     }

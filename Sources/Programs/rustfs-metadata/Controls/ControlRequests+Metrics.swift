@@ -43,10 +43,13 @@ extension ControlRequests {
     }
 
     private func lifecycleSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
-        let (status, now) = (try lifecycle(in: reader), engine.time.now)
-        let starts = try reader.lifecycleProgress().filter { !readThrough.contains($0.bucket) }.map(\.place.startedMilliseconds)
-        let oldest = starts.filter { $0 > 0 }.reduce(now) { min($0, $1) }
-        let (totals, lockCount) = (status.totals, try reader.buckets(where: { $0.hasLock }).count)
+        let now = engine.time.now
+        var oldest = now
+        let status = try lifecycle(in: reader) { record in
+            let start = record.place.startedMilliseconds
+            if start > 0, !readThrough.contains(record.bucket) { oldest = min(oldest, start) }
+        }
+        let (totals, lockCount) = (status.totals, try reader.buckets(where: { $0.controls.hasLock }).count)
         var samples: [MetricSample] = [
             .gauge("lifecycle_paused", "1 while an operator has paused lifecycle.", Int(status.paused ? 1 : 0)),
             .gauge("lifecycle_buckets", "Buckets that have lifecycle rules.", status.bucketCount),

@@ -35,7 +35,7 @@ extension ControlRequests {
     func quotas(in reader: Reader) throws(MetadataReadError) -> [QuotaDocument] {
         var all: [QuotaDocument] = []
         for (owner, _) in try reader.accountQuotas() { all.append(try quota(.account, owner, in: reader)) }
-        for (name, record) in try reader.buckets(where: { $0.hasQuota }) {
+        for (name, record) in try reader.buckets(where: { $0.controls.hasQuota }) {
             all.append(QuotaDocument(.bucket, name, try reader.quota(of: record)))
         }
         return all

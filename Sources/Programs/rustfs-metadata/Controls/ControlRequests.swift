@@ -63,8 +63,8 @@ struct ControlRequests: ControlAdministration {
     }
 
     private func summary(in reader: Reader) throws(MetadataReadError) -> ControlSummary {
-        var (status, outside) = try (lifecycle(in: reader), stores(in: reader))
-        status.buckets = nil
+        let status = try lifecycle(in: reader)
+        var outside = try stores(in: reader)
         // Findings name objects, and the status page needs no credentials.
         for index in outside.stores.indices { outside.stores[index].scrub?.findings = [] }
         let nearLimit = try quotas(in: reader).filter { $0.usedPercent >= Self.nearLimitPercent }.prefix(
@@ -122,13 +122,13 @@ extension MetadataReader<RocksDBSnapshot> {
 
     /// Of all accounts, in the order of their names.
     func buckets(
-        after name: String = "", countMax: Int = .max, where isWanted: (BucketControls) -> Bool = { _ in true }
+        after name: String = "", countMax: Int = .max, where isWanted: (BucketRecord) -> Bool = { _ in true }
     ) throws(MetadataReadError) -> [(name: String, record: BucketRecord)] {
         var found: [(name: String, record: BucketRecord)] = []
         var cursor = try cursor(in: KeySchema.buckets, from: KeySchema.bucket(name) + [0], to: [0xFF])
         while cursor.isValid, found.count < countMax {
             let record = try cursor.decodeValue(BucketRecord.decode)
-            if isWanted(record.controls) { found.append((String(decoding: cursor.copiedKey, as: UTF8.self), record)) }
+            if isWanted(record) { found.append((String(decoding: cursor.copiedKey, as: UTF8.self), record)) }
             try cursor.step()
         }
         return found

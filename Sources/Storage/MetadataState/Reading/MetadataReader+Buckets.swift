@@ -26,6 +26,17 @@ extension MetadataReader {
         return documents
     }
 
+    /// Visits all buckets that have lifecycle rules, with only one record in memory at a time.
+    @specialized(where Reader == RocksDBSnapshot)
+    package func forEachLifecycleProgress(_ visit: (LifecycleProgress) -> Void) throws(MetadataReadError) {
+        let prefix = KeySchema.lifecyclePrefix
+        var cursor = try cursor(in: KeySchema.system, from: prefix, to: KeySchema.past(prefix))
+        while cursor.isValid {
+            visit(try cursor.decodeValue(LifecycleProgress.decode))
+            try cursor.step()
+        }
+    }
+
     /// Goes on with a page of the owner's buckets, in the order of their names. Others' buckets are passed over one by one.
     @specialized(where Reader == RocksDBSnapshot)
     package func listBuckets(
