@@ -151,7 +151,7 @@ let package = Package(
         module(
             "Sources/Interfaces/Notifications",
             [
-                "Addresses", "Authorization", "Checksum", "Engines", "MetadataState", "S3API", "SharedOperations",
+                "Addresses", "Authorization", "Checksum", "Engines", "IAM", "MetadataState", "S3API", "SharedOperations",
                 "TextFormats", "WebRequests", "Crypto", "Logging",
             ]),
         module(

@@ -90,7 +90,8 @@ struct DeliveryTests {
         _ engine: LocalEngine, _ target: Target, _ figures: DeliveryFigures = DeliveryFigures(),
         _ body: () async throws -> Void
     ) async throws {
-        let notifier = Notifier(engine: engine, region: "", figures: figures, logger: Self.logger) { true }
+        let copies = BucketCopies(directory: "/unused", reservedByteCount: .max, logger: Self.logger)
+        let notifier = Notifier(engine: engine, region: "", copies: copies, figures: figures, logger: Self.logger) { true }
         let task = Task { await notifier.run([target]) }
         do { try await body() } catch {
             task.cancel()
@@ -132,6 +133,32 @@ struct DeliveryTests {
             var seen: [String] = []
             for key in target.state.withLock({ $0.keys }) where !seen.contains(key) { seen.append(key) }
             #expect(seen == keys)
+        }
+    }
+
+    @Test(
+        "Copies of documents stay intact while others come and go, and a full disk costs a modest account nothing",
+        arguments: [false, true])
+    func copies(isDiskFull: Bool) async throws {
+        try await withDirectory { directory in
+            let copies = BucketCopies(directory: directory.path, reservedByteCount: isDiskFull ? .max : 0, logger: Self.logger)
+            let info = BucketInfo(name: "b", createdMilliseconds: 0, owner: Self.owner, versioning: .enabled, location: "")
+            var kept: [Int: (BucketCopy, BucketDocuments)] = [:]
+            for number in 0...200 {
+                var documents = BucketDocuments()
+                documents[.notification] = [UInt8](repeating: UInt8(number), count: 60_000 + number % 7 * 500)
+                kept[number % 50] = (
+                    await copies.copy(info, with: documents, for: number == 200 ? "modest" : "large"), documents
+                )
+            }
+            var missing: [Int] = []
+            for (place, (bucket, documents)) in kept {
+                if let found = await bucket.documents() { #expect(found == documents) } else { missing.append(place) }
+            }
+            #expect(missing.isEmpty != isDiskFull)
+            #expect(!missing.contains(0))
+            let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)
+            #expect(files.isEmpty)
         }
     }
 

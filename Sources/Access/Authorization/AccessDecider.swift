@@ -377,6 +377,14 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         try await documents.load(bucket, from: engine, region: region)?.rules ?? BucketRules(region: region)
     }
 
+    /// The same for a bucket that may have been changed or deleted since it was copied.
+    package func rules(of bucket: BucketInfo, orOf kept: BucketCopy) async throws(EngineError) -> BucketRules {
+        do throws(EngineError) { return try await rules(of: bucket) } catch {
+            guard let stored = await kept.documents() else { throw error }
+            return try await documents.compile(stored, of: bucket, region: region)
+        }
+    }
+
     /// As this node has them; nil: the bucket has none.
     package func crossOriginRules(of bucket: String) async throws(EngineError) -> CORSConfiguration? {
         try await lookUp(bucket, read: .eventual).documents?.rules.cors

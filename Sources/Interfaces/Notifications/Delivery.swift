@@ -17,7 +17,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     private let target: any EventTarget
     private let notifier: Notifier<Engine>
-    private var rules = Subscriptions()
+    private var rules: Subscriptions
     /// 0: there has been no change yet.
     private var history: UInt64
     /// All up to here is done. Nil: all of the history is still to do.
@@ -31,6 +31,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     init(_ target: any EventTarget, _ notifier: Notifier<Engine>) async throws(EngineError) {
         (self.target, self.notifier) = (target, notifier)
+        rules = Subscriptions(of: target.arn, copies: notifier.copies)
         // With it, all that the node before has written is here.
         history = try await notifier.engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .linearizable)).history
         let cursors = try await notifier.engine.cursors(read: .eventual)
@@ -49,7 +50,7 @@ struct Delivery<Engine: CoordinatedEngine> {
     ///
     /// - Throws: what the engine throws. Begin anew then.
     mutating func step() async throws(EngineError) {
-        try await rules.renew(for: target.arn, engine)
+        try await rules.renew(engine)
         guard !rules.names.isEmpty, history != 0 else { return try await rest() }
         if position == nil, let start = rules.start(in: history), start > 0 {
             position = CommitPosition(index: start, offset: .max)
@@ -58,7 +59,7 @@ struct Delivery<Engine: CoordinatedEngine> {
         // Rules that are not known yet may want to hear of what follows.
         let areNewest = try rules.areNewest(engine)
         let end = areNewest ? page.end : min(page.end, CommitPosition(index: rules.index, offset: .max))
-        guard await deliver(page.changes.filter { $0.position <= end }) else { return try await noteDelay() }
+        guard try await deliver(page.changes.filter { $0.position <= end }) else { return try await noteDelay() }
         position = max(end, position ?? end)
         await saveIfDue()
         if page.isLast, areNewest {
@@ -99,13 +100,13 @@ struct Delivery<Engine: CoordinatedEngine> {
     // MARK: Messages
 
     /// - Returns: false: the target did not take all. The others are to come again.
-    private mutating func deliver(_ changes: [ListedChange]) async -> Bool {
-        // They know which buckets are gone by then, and must not where the changes come again.
-        var rules = rules
+    private mutating func deliver(_ changes: [ListedChange]) async throws(EngineError) -> Bool {
+        var doneCount = 0
+        defer { rules.pass(changes.prefix(doneCount)) }
         var records: [EventMessage.Record] = []
         var first: UInt64?
         for (place, change) in changes.enumerated() {
-            if let record = rules.message(of: change, history: history, region: notifier.region) {
+            if let record = try await rules.message(of: change, history: history, region: notifier.region, engine) {
                 records.append(record)
                 first = first ?? change.record.timestamp
             }
@@ -114,10 +115,10 @@ struct Delivery<Engine: CoordinatedEngine> {
             notifier.figures.change(target.name) { $0.waitingSince = first }
             // Another node may have taken over meanwhile.
             guard notifier.isInCharge(), await send(records) else { return false }
-            (position, self.rules) = (change.position, rules)
+            (position, doneCount) = (change.position, place + 1)
             (records, first) = ([], nil)
         }
-        self.rules = rules
+        doneCount = changes.count
         return true
     }
 

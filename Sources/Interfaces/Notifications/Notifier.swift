@@ -12,16 +12,18 @@ package struct Notifier<Engine: CoordinatedEngine>: Sendable {
 
     let engine: Engine
     let region: String
+    let copies: BucketCopies
     let figures: DeliveryFigures
     /// One node at a time should be, or targets hear of changes twice.
     let isInCharge: @Sendable () -> Bool
     let logger: Logger
 
     package init(
-        engine: Engine, region: String, figures: DeliveryFigures, logger: Logger, isInCharge: @escaping @Sendable () -> Bool
+        engine: Engine, region: String, copies: BucketCopies, figures: DeliveryFigures, logger: Logger,
+        isInCharge: @escaping @Sendable () -> Bool
     ) {
         (self.engine, self.region, self.figures, self.logger) = (engine, region, figures, logger)
-        self.isInCharge = isInCharge
+        (self.copies, self.isInCharge) = (copies, isInCharge)
     }
 
     /// Until the task is cancelled.

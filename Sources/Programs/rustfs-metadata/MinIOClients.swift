@@ -1,14 +1,15 @@
 import AdminAPI
 import AdminDocuments
+import Engines
 import Notifications
 import S3API
 import Telemetry
 
 extension EventListeners {
     /// Lets clients listen for events, and exports how many do.
-    func open(_ configuration: S3ServiceConfiguration, metrics: PrometheusMetricsFactory) {
+    func open(_ configuration: S3ServiceConfiguration, copies: BucketCopies, metrics: PrometheusMetricsFactory) {
         open(
-            Setup(clock: configuration.clock) { [region = configuration.region] change, name, bucket in
+            Setup(copies: copies, clock: configuration.clock) { [region = configuration.region] change, name, bucket in
                 EventMessage(toListener: change, name: name, bucket: bucket, region: region).bytes
             })
         metrics.registerCollector { [self] in

@@ -159,7 +159,11 @@ private struct Node: Service {
         }
         let s3 = HTTPServer(configuration: try s3Configuration(), handler: front, eventLoopGroup: loops, logger: logger)
         let listeners = backend.s3Handler.operations.listeners
-        listeners.open(backend.s3Handler.configuration, metrics: server.metrics)
+        // Twice the reserve, so that copies stop well before writes do.
+        let copies = BucketCopies(
+            directory: engineConfiguration.directory, reservedByteCount: 2 * UInt64(engineConfiguration.reservedByteCount),
+            logger: logger)
+        listeners.open(backend.s3Handler.configuration, copies: copies, metrics: server.metrics)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
         let (admin, console) = try administration(backend, access, history, status, on: loops)
         server.metrics.registerHTTPServer("s3") { s3.statistics }
@@ -209,7 +213,7 @@ private struct Node: Service {
             let deliveries = DeliveryFigures()
             server.metrics.registerNotifications(deliveries)
             let notifier = Notifier(
-                engine: backend.engine, region: configuration.s3.region, figures: deliveries, logger: logger
+                engine: backend.engine, region: configuration.s3.region, copies: copies, figures: deliveries, logger: logger
             ) { backend.engine.isInCharge }
             let notification = Task { await notifier.run(EventTargets(configuration).all) }
             defer {

@@ -1,3 +1,5 @@
+import Engines
+import Logging
 import S3API
 import Testing
 
@@ -6,7 +8,8 @@ struct EventListenersTests {
     @Test("An account gets its share, all together the whole, and a place is free again when it is dropped")
     func bounds() throws {
         let listeners = EventListeners()
-        listeners.open(EventListeners.Setup(clock: { 0 }, encode: { _, _, _ in [] }))
+        let copies = BucketCopies(directory: "/unused", reservedByteCount: .max, logger: Logger(label: "test"))
+        listeners.open(EventListeners.Setup(copies: copies, clock: { 0 }, encode: { _, _, _ in [] }))
         func take(_ account: String) -> [EventListeners.Place] {
             (0...EventListeners.countMax).compactMap { _ in try? listeners.place(for: account) }
         }

@@ -1,13 +1,15 @@
 import Synchronization
 
 /// Held by one task at a time, in the order in which they ask.
-final class AsyncLock: Sendable {
+package final class AsyncLock: Sendable {
     private let waiting = Mutex<(isHeld: Bool, urgentCount: Int, tasks: [CheckedContinuation<Void, Never>])>((false, 0, []))
+
+    package init() {}
 
     var waitingCount: Int { waiting.withLock { $0.tasks.count } }
 
     /// - Parameter isUrgent: it goes ahead of all tasks that are not.
-    func lock(isUrgent: Bool = false) async {
+    package func lock(isUrgent: Bool = false) async {
         await withCheckedContinuation { task in
             let isMine = waiting.withLock { waiting in
                 if waiting.isHeld {
@@ -22,7 +24,7 @@ final class AsyncLock: Sendable {
         }
     }
 
-    func unlock() {
+    package func unlock() {
         let next = waiting.withLock { waiting -> CheckedContinuation<Void, Never>? in
             if waiting.tasks.isEmpty {
                 waiting.isHeld = false

@@ -37,6 +37,14 @@ final class DocumentCache: Sendable {
         entries.withLock { $0[Key(position: position, stateID: stateID)] }
     }
 
+    /// For a part of a bucket's documents, which must not get into the cache.
+    func compile(_ stored: BucketDocuments, of bucket: BucketInfo, region: String) async throws(EngineError) -> BucketRules {
+        try await budget.run(for: bucket.owner.canonicalID, refusal: EngineError.overloaded) {
+            () throws(EngineError) -> BucketRules in
+            try BucketRules(stored, of: bucket, region: region)
+        }
+    }
+
     /// - Returns: nil if the bucket has no documents.
     /// - Throws: `.accessChanged` where it has others by now.
     func load(_ bucket: BucketInfo, from engine: some ObjectEngine, region: String) async throws(EngineError)

@@ -2,7 +2,7 @@ package import MetadataState
 
 /// Changes with every change of a bucket's record, its documents included.
 package struct BucketRevision: Hashable, Sendable {
-    fileprivate var stateID: UInt64
+    package fileprivate(set) var stateID: UInt64
     fileprivate var changeCount: UInt64
 }
 
@@ -14,12 +14,15 @@ extension CoordinatedEngine {
         return BucketRevision(stateID: view.access.stateID, changeCount: view.buckets.changeCount)
     }
 
-    /// All buckets with a document of that kind, after the entry `index` of the log. It looks at every bucket.
+    /// A page of the buckets with a document of that kind, in the newest state that is here.
+    /// - Returns: also how long it took to read, without the wait for a thread.
     package func buckets(
-        with kind: BucketDocumentKind, read options: ReadOptions
-    ) async throws(EngineError) -> (index: UInt64, buckets: [DocumentedBucket]) {
-        try await read(options) { reader throws(MetadataReadError) in
-            (reader.view.applied.index, try reader.metadata.buckets(with: kind))
+        with kind: BucketDocumentKind, from first: String, isKnown: @escaping @Sendable (BucketInfo) -> Bool
+    ) async throws(EngineError) -> (found: DocumentedBucketsPage, time: Duration) {
+        try await scan(.eventual) { reader throws(MetadataReadError) in
+            let begin = ContinuousClock.now
+            let found = try reader.metadata.buckets(with: kind, from: first, isKnown: isKnown)
+            return (found, begin.duration(to: .now))
         }
     }
 

@@ -1,4 +1,5 @@
 package import Authorization
+package import Engines
 package import MetadataState
 import Synchronization
 
@@ -11,15 +12,17 @@ package final class EventListeners: Sendable {
 
     /// What listeners need of the node.
     package struct Setup: Sendable {
+        let copies: BucketCopies
         /// Milliseconds UTC.
         let clock: @Sendable () -> UInt64
         /// One event as JSON, without a line's end.
         let encode: @Sendable (ListedChange, _ eventName: String, BucketInfo) -> [UInt8]
 
         package init(
-            clock: @escaping @Sendable () -> UInt64, encode: @escaping @Sendable (ListedChange, String, BucketInfo) -> [UInt8]
+            copies: BucketCopies, clock: @escaping @Sendable () -> UInt64,
+            encode: @escaping @Sendable (ListedChange, String, BucketInfo) -> [UInt8]
         ) {
-            (self.clock, self.encode) = (clock, encode)
+            (self.copies, self.clock, self.encode) = (copies, clock, encode)
         }
     }
 
@@ -37,12 +40,28 @@ package final class EventListeners: Sendable {
 
         /// False: the node is stopping.
         package var isOpen: Bool { listeners.state.withLock { $0.setup != nil } }
+
+        /// - Parameter bucket: empty for all of the account's.
+        func reader(of bucket: String, behind feed: ListChangesPage) -> ListenedBuckets.Reader {
+            let scope = ListenedBuckets.Scope(account: account, bucket: bucket, history: feed.history)
+            let buckets = listeners.state.withLock { state -> ListenedBuckets in
+                if let known = state.tables[scope]?.buckets { return known }
+                let buckets = ListenedBuckets(scope, copies: setup.copies)
+                state.tables = state.tables.filter { $0.value.buckets != nil }
+                state.tables[scope] = Table(buckets: buckets)
+                return buckets
+            }
+            return ListenedBuckets.Reader(of: buckets, at: feed.end)
+        }
     }
+
+    private struct Table: Sendable { weak var buckets: ListenedBuckets? }
 
     private struct State {
         var setup: Setup?
         var count = 0
         var countByAccount: [String: Int] = [:]
+        var tables: [ListenedBuckets.Scope: Table] = [:]
     }
 
     private let state = Mutex(State())

@@ -18,7 +18,8 @@ extension S3Operations {
             try await engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .linearizable))
         }
         let place = try listeners.place(for: request.identity.owner.canonicalID)
-        let rights = try await ListenerRights(request, access: access, clock: place.setup.clock)
+        let reader = place.reader(of: request.bucket, behind: feed)
+        let rights = try await ListenerRights(request, reader: reader, access: access, clock: place.setup.clock)
         let start = ListChanges(
             after: feed.end, history: feed.history, buckets: request.bucket.isEmpty ? [] : [request.bucket], maxChanges: 100)
         return HTTPResponse(
@@ -39,7 +40,7 @@ extension S3Operations {
         var written = ContinuousClock.now
         while place.isOpen, !rights.isOver, !Task.isCancelled {
             let page = try await engine.listChanges(next)
-            guard let permitted = try? await rights.permitted(page.changes) else { return }
+            guard let permitted = try? await rights.permitted(page) else { return }
             var lines = ByteBuffer()
             for (change, bucket) in permitted {
                 guard let name = filter.eventName(of: change.record) else { continue }

@@ -8,16 +8,15 @@ import TextFormats
 struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
     private static var decisionPause: Duration { .seconds(3) }
-    /// Each listener has its own table. Buckets beyond this number are looked up when they change, if they still exist.
-    private static var bucketCountMax: Int { 1000 }
 
     private let access: AccessDecider<Engine>
     private let clock: @Sendable () -> UInt64
     private var request: ClientRequest
     /// When its presigned URL expires, in seconds since 1970.
     private let endSeconds: Int64?
-    /// As each bucket was last seen. One that has been deleted stays until the feed says so: its last changes are still told.
-    private var buckets: [BucketID: (info: BucketInfo, rules: BucketRules)] = [:]
+    private let reader: ListenedBuckets.Reader
+    /// Of the one bucket that it listens to, until the feed says that it is deleted.
+    private var bucketID: BucketID?
     // What the last decision rests on.
     private var accessVersions: AccessVersions?
     private var bucket: BucketInfo?
@@ -27,30 +26,25 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
 
     /// - Parameter request: for one bucket, or without one for all buckets of the caller's account.
     init(
-        _ request: S3Request, access: AccessDecider<Engine>, clock: @escaping @Sendable () -> UInt64
+        _ request: S3Request, reader: ListenedBuckets.Reader, access: AccessDecider<Engine>,
+        clock: @escaping @Sendable () -> UInt64
     ) async throws(S3Error) {
-        (self.request, self.access, self.clock) = (request.facts, access, clock)
+        (self.request, self.access, self.clock, self.reader) = (request.facts, access, clock, reader)
         endSeconds = request.query.presignedEndSeconds
         try await decide()
-        guard request.bucket.isEmpty else {
-            try await lookUp(request.bucket)
-            return
+        bucketID = try await request.answering { () async throws(EngineError) in
+            try await reader.buckets.lookUpAll(access.engine)
         }
-        let listing = ListBuckets(owner: request.identity.owner.canonicalID, startAfter: "", maxBuckets: Self.bucketCountMax)
-        let page = try await request.answering { () async throws(EngineError) in
-            try await access.engine.listBuckets(listing, read: .eventual)
-        }
-        for info in page.buckets { try await lookUp(info.name) }
     }
 
     /// The one bucket that it listened to is gone, and that has been told.
-    var isOver: Bool { !request.bucket.isEmpty && buckets.isEmpty }
+    var isOver: Bool { !request.bucket.isEmpty && bucketID == nil }
 
     /// To be called after changes were read, so that nobody hears of one that was made after the right to it had gone.
     ///
     /// - Returns: those of the changes that the caller may hear of.
     /// - Throws: when the caller may not listen any more, or that cannot be found out.
-    mutating func permitted(_ changes: [ListedChange]) async throws(S3Error) -> [(change: ListedChange, bucket: BucketInfo)] {
+    mutating func permitted(_ page: ListChangesPage) async throws(S3Error) -> [(change: ListedChange, bucket: BucketInfo)] {
         try await access.credentials.requireValid(request.identity)
         if !isDecisionCurrent {
             do throws(S3Error) { try await decide() } catch {
@@ -58,20 +52,29 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
                 request = try await access.renewed(request)
             }
         }
-        for name in Set(changes.map(\.record.bucket)) { try await lookUp(name) }
+        defer { reader.pass(page.changes, upTo: page.end) }
+        do throws(EngineError) { return try await admitted(page.changes) } catch { throw S3Error(error, for: request) }
+    }
+
+    private mutating func admitted(_ changes: [ListedChange]) async throws(EngineError) -> [(
+        change: ListedChange, bucket: BucketInfo
+    )] {
+        for name in Set(changes.map(\.record.bucket)) {
+            if let id = try await reader.buckets.lookUp(name, engine), name == request.bucket { bucketID = id }
+        }
         var verdicts: [BucketID: Bool] = [:]
         var permitted: [(change: ListedChange, bucket: BucketInfo)] = []
         for change in changes {
             let id = change.record.bucketID
-            guard let (info, rules) = buckets[id] else { continue }
-            let isPermitted =
-                verdicts[id] ?? rules.admits(request, .listenBucketNotification, in: info.name, of: info.owner)
-            verdicts[id] = isPermitted
-            if isPermitted { permitted.append((change, info)) }
-            if change.record.kind == .bucketDeleted { buckets[id] = nil }
+            if change.record.kind == .bucketDeleted, id == bucketID { bucketID = nil }
+            guard let kept = reader.buckets[id] else { continue }
+            let info = kept.info(name: change.record.bucket)
+            if verdicts[id] == nil {
+                let rules = try await access.rules(of: info, orOf: kept)
+                verdicts[id] = rules.admits(request, .listenBucketNotification, in: info.name, of: info.owner)
+            }
+            if verdicts[id] == true { permitted.append((change, info)) }
         }
-        let excess = max(0, buckets.count - Self.bucketCountMax)
-        for id in Array(buckets.keys.lazy.filter { [verdicts] in verdicts[$0] == nil }.prefix(excess)) { buckets[id] = nil }
         return permitted
     }
 
@@ -91,23 +94,6 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
             try await access.decidedAgain(request)
         }
         decided = .now
-    }
-
-    /// Takes note of the bucket as this node has it now, if it is still there.
-    private mutating func lookUp(_ name: String) async throws(S3Error) {
-        while true {
-            do throws(EngineError) {
-                let info = try await engine.getBucket(BucketReference(name: name, requiredOwner: nil), read: .eventual)
-                guard !request.bucket.isEmpty || info.owner.canonicalID == request.identity.owner.canonicalID else { return }
-                let rules = try await access.rules(of: info)
-                buckets[info.id] = (info, rules.essentials)
-                return
-            } catch {
-                let failure = S3Error(error, for: request)
-                if failure.code == "NoSuchBucket" { return }
-                guard failure == .accessChanged else { throw failure }
-            }
-        }
     }
 }
 
