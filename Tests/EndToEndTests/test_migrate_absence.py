@@ -4,6 +4,7 @@
 import json
 import re
 import time
+from email.utils import formatdate
 
 import pytest
 from support.clients import make_client, raw
@@ -318,15 +319,16 @@ def test_an_object_that_was_written_again_does_not_keep_its_old_date(source, ser
     assert ours >= theirs
 
 
-def make_old_copy(source, server, s3, bucket):
+def make_old_copy(source, server, s3, bucket, date="2020-01-01T00:00:00.000Z", bodies=(b"same",)):
     fill(source, bucket, [], versioned=True)
     migrate(source, server, bucket)
 
     def backdate(request, **_):
-        request.headers["x-amz-rustfs-last-modified"] = "2020-01-01T00:00:00.000Z"
+        request.headers["x-amz-rustfs-last-modified"] = date
 
     s3.meta.events.register("before-sign.s3.PutObject", backdate)
-    s3.put_object(Bucket=bucket, Key="k", Body=b"same")
+    for body in bodies:
+        s3.put_object(Bucket=bucket, Key="k", Body=body)
     s3.meta.events.unregister("before-sign.s3.PutObject", backdate)
 
 
@@ -361,3 +363,45 @@ def test_the_hold_of_an_object_that_was_written_again_spares_its_earlier_copy(so
     source.s3.put_object_legal_hold(**versions(source.s3, "renewed-hold")[0], LegalHold={"Status": "ON"})
     migrate(source, server, "renewed-hold", "--overwrite")
     assert holds(s3, "renewed-hold") == [False, True]
+
+
+def iso(seconds):
+    return time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(seconds))
+
+
+def set_clock(source, modified, lead):
+    """Gives all versions this time, and puts the Date header `lead` seconds ahead."""
+    source.fault = lambda method, target, status, body: (
+        status, re.sub(rb"(?<=<LastModified>)[^<]+", iso(modified).encode(), body),
+        {"last-modified": formatdate(modified, usegmt=True), "date": formatdate(time.time() + lead, usegmt=True)})
+
+
+@pytest.mark.parametrize("lead", [0, 300])
+def test_a_date_in_the_future_adds_no_version(source, server, s3, lead):
+    bucket = f"ahead-{lead}"
+    fill(source, bucket, [("k", b"new")], versioned=True)
+    set_clock(source, time.time() + 300, lead)
+    for _ in range(3):
+        migrate(source, server, bucket, "--overwrite")
+    assert history(s3, bucket, "k") == [b"new"]
+
+
+def test_a_clock_that_is_ahead_neither_feigns_nor_hides_a_renewal(source, server, s3):
+    copied = time.time() - 400
+    make_old_copy(source, server, s3, "passed", iso(copied))
+    write(source, "passed", [("k", b"same")])
+    for written, counts in [(copied, [0]), (copied + 390, [1, 0])]:
+        set_clock(source, written + 300, lead=300)
+        assert [migrate(source, server, "passed", "--overwrite")["copied"] for _ in counts] == counts
+
+
+def test_a_clock_that_was_corrected_does_not_push_out_an_older_version(source, server, s3):
+    copied, bodies = time.time() - 400, [b"older", b"same"]
+    make_old_copy(source, server, s3, "corrected", iso(copied), bodies)
+    write(source, "corrected", [("k", body) for body in bodies])
+    expiry = {"NoncurrentDays": 1, "NewerNoncurrentVersions": 1}
+    rule = {"Status": "Enabled", "Filter": {"Prefix": ""}, "NoncurrentVersionExpiration": expiry}
+    s3.put_bucket_lifecycle_configuration(Bucket="corrected", LifecycleConfiguration={"Rules": [rule]})
+    set_clock(source, copied + 300, lead=0)
+    migrate(source, server, "corrected", "--overwrite")
+    assert history(s3, "corrected", "k") == bodies

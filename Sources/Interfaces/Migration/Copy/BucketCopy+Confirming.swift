@@ -1,9 +1,7 @@
 import MetadataState
-import NIOHTTP1
 import S3API
 import S3Requests
 import Synchronization
-import TextFormats
 
 /// A run that succeeds tells the operator that the source can go, so it must not rest on one listing.
 extension BucketCopy {
@@ -16,8 +14,7 @@ extension BucketCopy {
         if options.overwrites { return .max }
         // Rounded down to a second, as some listings are.
         let now = S3ServiceConfiguration.systemClock() / 1000 * 1000
-        let date = try? await source.send(.init(method: .HEAD, bucket: bucket)).headers.first(name: "date")
-        var (cutoff, listing) = (date.flatMap(HTTPDate.milliseconds) ?? now, listing)
+        var (cutoff, listing) = (await source.date(asking: bucket) ?? now, listing)
         // Either its clock is behind or the header is wrong. The versions that it has already tell which.
         while cutoff < now, let page = try await listing.nextPage() {
             for version in page.versions { cutoff = max(cutoff, min(version.modifiedMilliseconds, now - 1) + 1) }

@@ -94,6 +94,7 @@ package final class BucketCopy: Sendable {
             return try await confirm(theirs, of: bucket, isReadThrough: true)
         }
         let destination = try await destination(bucket, controls)
+        let clock = options.overwrites ? await SourceClock.measure(source, against: target, bucket: bucket) : SourceClock()
         var ours = SourceListing(target, bucket: bucket, withVersions: true)
         var (surplusCount, surplus) = (0, Set<ObjectKey>())
         try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion])? in
@@ -113,7 +114,8 @@ package final class BucketCopy: Sendable {
                 let present =
                     if let known = known.take() { known } else { try await target.history(of: history[0].key, in: bucket) }
                 try await KeyCopy(
-                    run: self, destination: destination, history: history, present: isVersioned ? present : present.suffix(1),
+                    run: self, destination: destination, clock: clock, history: history,
+                    present: isVersioned ? present : present.suffix(1),
                     isVersioned: isVersioned
                 ).perform()
             }
@@ -122,7 +124,7 @@ package final class BucketCopy: Sendable {
             let history = try await self.history(ofUnlisted: key, in: bucket, isVersioned: isVersioned)
             let present = try await target.history(of: key, in: bucket)
             try await KeyCopy(
-                run: self, destination: destination, history: history,
+                run: self, destination: destination, clock: clock, history: history,
                 present: history[0].id == nil ? present.suffix(1) : present, isVersioned: isVersioned
             ).perform()
         }

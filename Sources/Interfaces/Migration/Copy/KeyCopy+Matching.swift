@@ -45,22 +45,37 @@ extension KeyCopy {
             }
         }
         // Below cluster version 14, an old date would hide the replaced version from point-in-time reads, and expire it early.
-        let leavesVersion = !ours.isDeleteMarker && (ours.id != "null" || isVersioned)
-        (match.keepsTimes, match.overwrites) = (!leavesVersion, true)
+        (match.keepsTimes, match.overwrites) = (!outlivesOverwrite(ours), true)
         if history.count > 1 { run.log.remark(name, "it has additional versions here, which are kept") }
         return match
+    }
+
+    private func outlivesOverwrite(_ ours: SourceVersion) -> Bool { !ours.isDeleteMarker && (ours.id != "null" || isVersioned) }
+
+    /// Whether one more version could make a rule remove an older one that the source keeps.
+    private var mayDisplaceVersion: Bool {
+        let rules = (controls.rules ?? controls.sourceRules)?.rules ?? []
+        return history.count > 1
+            && rules.contains { $0.newerNoncurrentVersions != nil && key.bytes.starts(with: $0.filter.prefix) }
     }
 
     /// Clients write an object again to keep it from expiring. A copy with the earlier date would expire all the same.
     func isRenewed(_ theirs: SourceVersion, since ours: SourceVersion) async throws -> Bool {
         if theirs.isDeleteMarker || ours.isDeleteMarker || theirs.size != ours.size { return false }
-        // A copy is never dated ahead of our clock, and signatures allow the clocks to differ by this much.
-        let (now, skew) = (S3ServiceConfiguration.systemClock(), UInt64(15 * 60_000))
+        let (now, skew) = (S3ServiceConfiguration.systemClock(), SourceClock.skewMillisecondsMax)
         let replacesCurrent = run.options.overwrites && theirs == history.last
+        /// How much of a difference is put down to the clocks.
+        func tolerance(for time: UInt64) -> UInt64 {
+            guard replacesCurrent else { return skew }
+            // A needless copy does no harm if it replaces the earlier one.
+            guard outlivesOverwrite(ours) else { return 0 }
+            // The lead may have been larger when the version was written. A date that is still to come proves that it was.
+            return mayDisplaceVersion || time > now + clock.leadMilliseconds ? skew : clock.leadMilliseconds
+        }
         func isLater(_ time: UInt64) -> Bool {
-            if time > now + skew { return replacesCurrent && now > ours.modifiedMilliseconds + skew }
+            if time > now + skew { return replacesCurrent && !mayDisplaceVersion && now > ours.modifiedMilliseconds + skew }
             // Headers give whole seconds.
-            return time / 1000 > (ours.modifiedMilliseconds + (replacesCurrent ? 0 : skew)) / 1000
+            return time / 1000 > (ours.modifiedMilliseconds + tolerance(for: time)) / 1000
         }
         guard isLater(theirs.modifiedMilliseconds) else { return false }
         // Where a listing and the headers disagree, a copy gets the time from the headers.

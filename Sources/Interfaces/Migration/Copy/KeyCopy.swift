@@ -17,6 +17,7 @@ struct KeyCopy {
 
     let run: BucketCopy
     let destination: Destination
+    let clock: SourceClock
     /// At the source: oldest first, and not empty.
     let history: [SourceVersion]
     /// Here: oldest first.
@@ -25,9 +26,12 @@ struct KeyCopy {
     /// The ETags that several versions have on one side, each with the times that several of those have.
     private(set) var twins: [EntityTag: Set<UInt64>] = [:]
 
-    init(run: BucketCopy, destination: Destination, history: [SourceVersion], present: [SourceVersion], isVersioned: Bool) {
+    init(
+        run: BucketCopy, destination: Destination, clock: SourceClock, history: [SourceVersion], present: [SourceVersion],
+        isVersioned: Bool
+    ) {
         (self.run, self.destination, self.isVersioned) = (run, destination, isVersioned)
-        (self.history, self.present) = (history, present)
+        (self.clock, self.history, self.present) = (clock, history, present)
         for side in [history, present] {
             for (etag, versions) in Dictionary(grouping: side.filter { !$0.isDeleteMarker }, by: \.etag)
             where versions.count > 1 {
