@@ -41,18 +41,36 @@ def names(s3, bucket, operation="list_objects_v2", **options):
     return found
 
 
-def test_notes_offer_no_way_around_a_quota(switch, own_server):
-    s3 = switch("noted", [("there", b"old")])
+def test_notes_offer_no_way_around_a_quota(source, switch, own_server):
+    s3 = switch("noted", [(key, b"old") for key in ("denied", "replaced", "there")])
     own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
-    assert ask(own_server, "POST", "/quotas", {"account": s3.list_buckets()["Owner"]["ID"], "max_bytes": 10})[0] == 200
+    quota = {"account": s3.list_buckets()["Owner"]["ID"], "max_bytes": 10}
+    assert ask(own_server, "POST", "/quotas", quota)[0] == 200
     s3.delete_objects(Bucket="noted", Delete={"Objects": [{"Key": str(number)} for number in range(1000)]})
+
+    # Within the allowance, no answer of the source brings a deleted object back.
+    missing = (404, b"<Error><Code>NoSuchKey</Code></Error>")
+    nothing = (200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
+    source.fault = lambda method, target, *_: nothing if "list-type=" in target else missing
+    s3.delete_object(Bucket="noted", Key="denied")
+    source.fault = None
+    assert names(s3, "noted") == ["replaced", "there"]
+
+    # Beyond it, an outage leaves only the keys that are here or have a note.
+    assert ask(own_server, "POST", "/quotas", quota | {"max_metadata_bytes": 1 << 20})[0] == 200
+    s3.put_object(Bucket="noted", Key="replaced")
+    source.fault = lambda *_: (500, b"")
+    for key, statuses in [("new", [503, 503]), ("replaced", [200, 204]), ("denied", [200, 204])]:
+        assert [raw(own_server, method, f"/noted/{key}").status for method in ("PUT", "DELETE")] == statuses
+    source.fault = None
+
     s3.put_object(Bucket="noted", Key="here")
     for key in ("there", "absent", "here"):
         s3.delete_object(Bucket="noted", Key=key)
     assert names(s3, "noted") == []
     s3 = without_source(own_server)
     notes = s3.list_buckets(Prefix="rustfs-read-through-")["Buckets"][0]["Name"]
-    assert names(s3, notes)[1000:] == ["there"]
+    assert names(s3, notes)[1000:] == ["denied", "replaced", "there"]
     assert error_of(lambda: s3.put_object(Bucket=notes, Key="k", Body=bytes(100)))[1] == "QuotaExceeded"
     assert error_of(lambda: s3.copy_object(Bucket=notes, Key="k", CopySource=f"{notes}/there"))[1] == "QuotaExceeded"
     s3.delete_object(Bucket=notes, Key="there")

@@ -94,6 +94,12 @@ extension CoordinatedEngine {
         }
     }
 
+    package func allowance(of bucket: BucketReference, read options: ReadOptions) async throws(EngineError) -> UInt64? {
+        try await read(options) { reader throws(MetadataReadError) in
+            try reader.metadata.allowance(of: try reader.bucket(bucket))
+        }
+    }
+
     package func checkRoom(_ request: CheckRoom, read options: ReadOptions) async throws(EngineError) {
         try await read(options) { reader throws(MetadataReadError) in
             try reader.metadata.checkRoom(request, in: try reader.bucket(request.bucket))

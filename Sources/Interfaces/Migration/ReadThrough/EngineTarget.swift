@@ -7,7 +7,7 @@ import S3Requests
 import SharedOperations
 
 /// Adds one version to a key, together with the note that says so.
-struct EngineTarget<Engine: ObjectEngine>: CopyTarget {
+struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     typealias Upload = (reference: MultipartUploadReference, cipher: ObjectCipher?)
 
     let bucket: ReadThroughBucket<Engine>

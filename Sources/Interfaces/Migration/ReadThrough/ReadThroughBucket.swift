@@ -6,9 +6,10 @@ import NIOCore
 import S3Requests
 
 /// A bucket whose objects are partly at the source, as one request sees it. docs/decisions/0021-migration.md has the reasons.
-struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
-    /// Up to here, deleting costs no request to the source.
-    private static var spareNoteCount: UInt64 { 1000 }
+struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
+    private static var spareNoteCountMin: UInt64 { 1000 }
+    /// With the longest key.
+    private static var noteByteCount: UInt64 { 1280 }
 
     let engine: Engine
     let source: S3Client
@@ -74,25 +75,40 @@ struct ReadThroughBucket<Engine: ObjectEngine>: Sendable {
         throw MigrationError("it lists a key, but does not serve it", kind: .unreachable)
     }
 
-    /// No quota counts notes, and a client can name any number of keys. So once a bucket under a quota has far more notes than
-    /// versions, a key gets none if the source confirms that it has nothing to hide.
-    private func needsNote(_ key: ObjectKey) async throws(EngineError) -> Bool {
-        guard info.controls.hasQuota || info.controls.hasAccountQuota,
-            let noted = try? await engine.bucketUsage(notes, read: .eventual).versionCount,
-            try await noted >= engine.bucketUsage(reference, read: .eventual).versionCount + Self.spareNoteCount
+    /// No quota counts notes, and a client can name any number of keys. So a bucket under a quota gets one for each version, and
+    /// as many more as would fit into its allowance for metadata.
+    private func hasSpareNotes() async throws(EngineError) -> Bool {
+        guard info.controls.isUnderQuota, let noted = try? await engine.bucketUsage(notes, read: .eventual).versionCount,
+            let allowance = try await engine.allowance(of: reference, read: .eventual)
         else { return true }
-        do {
-            if try await SourceObject.find(source, bucket: info.name, key: key) != nil { return true }
-            if info.versioning == .enabled { return try await !source.confirmedHistory(of: key, in: info.name).isEmpty }
-            return try await source.lists(key, in: info.name)
-        } catch {
-            // Deleting must also work while the source is down.
+        let spareCount = max(Self.spareNoteCountMin, allowance / Self.noteByteCount)
+        return try await noted < engine.bucketUsage(reference, read: .eventual).versionCount + spareCount
+    }
+
+    private func isAtSource(_ key: ObjectKey) async throws -> Bool {
+        if try await SourceObject.find(source, bucket: info.name, key: key) != nil { return true }
+        if info.versioning == .enabled { return try await !source.confirmedHistory(of: key, in: info.name).isEmpty }
+        return try await source.lists(key, in: info.name)
+    }
+
+    /// The source may deny a key wrongly, so it is only asked when there are no notes to spare.
+    private func needsNote(_ key: ObjectKey) async throws -> Bool {
+        if try await hasSpareNotes() { return true }
+        do { return try await isAtSource(key) } catch {
+            // What is here can also be deleted while the source is down.
+            guard try await isHere(key) else { throw error }
             return true
         }
     }
 
+    /// Fails for a new key if deleting it would. Otherwise, writing and deleting keys would add notes throughout an outage.
+    func admit(_ key: ObjectKey) async throws {
+        guard try await !hasSpareNotes(), try await !counts(key) else { return }
+        _ = try await isAtSource(key)
+    }
+
     /// Gives up the source's object of a key that the caller deletes, in a bucket without versions.
-    func forget(_ key: ObjectKey, by caller: BucketReference) async throws(EngineError) {
+    func forget(_ key: ObjectKey, by caller: BucketReference) async throws {
         guard try await note(key) == .untouched, try await needsNote(key) else { return }
         // The request id belongs to the deletion that follows.
         var caller = caller

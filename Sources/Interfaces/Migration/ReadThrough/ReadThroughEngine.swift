@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// It stands below S3 and gRPC, so that rights, ranges and conditions are decided as for any object. Before a key is changed it is
 /// settled: copied with its versions, and never looked for at the source again. A node without a source does not have this layer.
-package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
+package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
     private struct Settling: Hashable, Sendable {
         var bucket: String
         var key: ObjectKey
@@ -240,8 +240,8 @@ package final class ReadThroughEngine<Base: ObjectEngine>: ObjectEngine {
         // What is replaced or deleted unseen, and leaves no version, need not be copied first.
         if bucket.info.versioning == .unversioned {
             switch change {
-            case .putObject(let put) where put.conditions.isEmpty: return
-            case .completeMultipartUpload(let end) where end.conditions.isEmpty: return
+            case .putObject(let put) where put.conditions.isEmpty: return try await bucket.admit(put.key)
+            case .completeMultipartUpload(let end) where end.conditions.isEmpty: return try await bucket.admit(end.upload.key)
             case .deleteObject(let delete) where !isAtomic && delete.conditions.isEmpty && delete.versionID == nil:
                 return try await bucket.forget(delete.key, by: reference)
             default: break

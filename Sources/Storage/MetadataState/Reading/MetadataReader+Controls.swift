@@ -27,6 +27,16 @@ extension MetadataReader {
         bucket.controls.hasQuota ? try record(KeySchema.quota(of: bucket.id), in: KeySchema.system, QuotaRecord.decode) : nil
     }
 
+    /// The smaller of the bucket's and its owner's allowances for metadata; nil if neither has a quota.
+    package func allowance(of bucket: BucketRecord) throws(MetadataReadError) -> UInt64? {
+        var smallest: UInt64?
+        for (key, _) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner.canonicalID) {
+            guard let quota = try record(key, in: KeySchema.system, QuotaRecord.decode) else { continue }
+            smallest = min(smallest ?? .max, quota.allowance)
+        }
+        return smallest
+    }
+
     /// In the order of the accounts' canonical ids.
     package func accountQuotas() throws(MetadataReadError) -> [(owner: String, record: QuotaRecord)] {
         try records(behind: KeySchema.accountQuotaPrefix).map { (String(decoding: $0.suffix, as: UTF8.self), $0.record) }
