@@ -147,20 +147,8 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         _ decode: (RawSpan) throws(RecordDamage) -> Record,
         visit: (_ key: [UInt8], Stored<Record>) throws(ApplyStop) -> Bool
     ) throws(ApplyStop) {
-        var cursor: Transaction.Cursor
-        do {
-            cursor = try transaction.makeCursor(in: family, from: lowerBound, to: upperBound, tier: .all)
-            try cursor.seekToFirst()
-        } catch { throw .failed(.store(error)) }
-        while cursor.isValid {
-            transaction.workByteCount += TransactionWork.accessByteCount
-            let key = cursor.withKey { $0.copy(0..<$0.byteCount) }
-            switch cursor.withValue({ Self.decoded(key, $0, in: family, decode) }) {
-            case .failure(let damage): throw .failed(.damaged(damage))
-            case .success(let stored):
-                guard try visit(key, stored) else { return }
-            }
-            do { try cursor.next() } catch { throw .failed(.store(error)) }
+        try walk(family, from: lowerBound, to: upperBound, { Self.decoded($0, $1, in: family, decode) }) {
+            (key, stored) throws(ApplyStop) in try visit(key, stored) ? .next : .stop
         }
     }
 
@@ -170,6 +158,17 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         _ decode: (RawSpan) throws(RecordDamage) -> Record,
         visit: (_ key: [UInt8], Record) throws(ApplyStop) -> SurveyStep
     ) throws(ApplyStop) {
+        try walk(
+            family, from: lowerBound, to: upperBound,
+            { _, value in Result { () throws(RecordDamage) in try decode(value) } }, visit: visit)
+    }
+
+    @inline(__always)
+    private func walk<Record>(
+        _ family: ColumnFamily, from lowerBound: [UInt8], to upperBound: [UInt8],
+        _ decode: (_ key: [UInt8], RawSpan) -> Result<Record, RecordDamage>,
+        visit: (_ key: [UInt8], Record) throws(ApplyStop) -> SurveyStep
+    ) throws(ApplyStop) {
         var cursor: Transaction.Cursor
         do {
             cursor = try transaction.makeCursor(in: family, from: lowerBound, to: upperBound, tier: .all)
@@ -177,12 +176,12 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         } catch { throw .failed(.store(error)) }
         while cursor.isValid {
             transaction.workByteCount += TransactionWork.accessByteCount
-            let decoded: Result<Record, RecordDamage> = cursor.withValue { value in
-                do throws(RecordDamage) { return .success(try decode(value)) } catch { return .failure(error) }
+            let key = cursor.withKey { $0.copy(0..<$0.byteCount) }
+            let step: SurveyStep
+            switch cursor.withValue({ decode(key, $0) }) {
+            case .failure(let damage): throw .failed(.damaged(damage))
+            case .success(let record): step = try visit(key, record)
             }
-            let record: Record
-            do throws(RecordDamage) { record = try decoded.get() } catch { throw .failed(.damaged(error)) }
-            let step = try visit(cursor.copiedKey, record)
             do throws(KeyValueStoreError) {
                 switch step {
                 case .next: try cursor.next()

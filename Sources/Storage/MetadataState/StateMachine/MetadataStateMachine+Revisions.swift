@@ -25,14 +25,11 @@ extension MetadataStateMachine {
         let state = try keyState(bucket, request.key, writer)
         if request.versionID == nil, state.object == nil { return .read(nil) }
         let object = try existingVersion(request.versionID, state, writer)
-        func bytes(in family: ColumnFamily) throws(ApplyStop) -> [UInt8] {
-            guard let stored = try writer.read(object.key, in: family, { $0.copy(0..<$0.byteCount) }) else {
-                throw .damaged("VersionRecord", "a part of it is missing")
-            }
-            return stored.record
+        guard let record = try writer.read(object.key, in: KeySchema.objects, { $0.copy(0..<$0.byteCount) })?.record else {
+            throw .damaged("VersionRecord", "it cannot be read again")
         }
         let flags = object.head.flags
-        var result = ReadResult(versioning: bucket.versioning, versionKey: object.key, record: try bytes(in: KeySchema.objects))
+        var result = ReadResult(versioning: bucket.versioning, versionKey: object.key, record: record)
         if request.withBody, flags.keepsBody(size: object.head.size) {
             result.hasBody = true
             if flags.contains([.isExternal, .hasManifest]), let list = try storedManifest(at: object.key, writer).record.list {
@@ -41,7 +38,10 @@ extension MetadataStateMachine {
                 }
                 result.body = stored.record
             } else if flags.contains(.hasInline) {
-                result.body = try bytes(in: KeySchema.inline)
+                guard let body = try writer.readInline(object.key) else {
+                    throw .damaged("VersionRecord", "its bytes are missing")
+                }
+                result.body = body
             }
             if flags.contains(.hasManifest) { result.manifest = try loadManifest(at: object.key, writer).encode() }
         }
