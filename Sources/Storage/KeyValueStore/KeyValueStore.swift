@@ -163,6 +163,8 @@ package enum TransactionWork {
 
 package struct TransactionSavepoint {
     let overlay: TransactionOverlay.Savepoint
+    /// See `SpillingTransaction`.
+    var isSpilled = false
 }
 
 /// One named figure of a store.

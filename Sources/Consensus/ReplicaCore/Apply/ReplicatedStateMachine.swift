@@ -66,6 +66,8 @@ package struct ReplicatedStateMachine {
     /// Of the whole replicated state. Complete between batches.
     package var digest: StateDigest { metadata.digest }
     package var outside: OutsideState? { metadata.outside }
+    /// Whether the declared costs hold, as they do from `ClusterVersion.tenants` on.
+    package var boundsEntries: Bool { metadata.keepsLastGoodCopy }
 
     package var state: ReplicatedState {
         var state = ReplicatedState()

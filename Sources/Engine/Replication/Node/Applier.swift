@@ -209,9 +209,17 @@ final class Applier: Sendable {
     private func apply(_ batch: [Entry]) -> Int? {
         let begin = ContinuousClock.now
         do throws(ApplyFailure) {
-            let report = try state.withLock { state throws(ApplyFailure) in
-                let transaction = state.store.makeTransaction()
+            let report = try state.withLock { state throws(ApplyFailure) -> ApplyReport in
                 state.machine.timeEntries { EntryStopwatch.start() }
+                guard state.machine.boundsEntries else {
+                    let done = try storage.applySpilling(
+                        batch, to: &state.machine, in: state.store, within: limits, for: proposer)
+                    // A replaced store closes with its last reader, so that no read fails.
+                    state.store = done.store
+                    publish(state, done.report.effects)
+                    return done.report
+                }
+                let transaction = state.store.makeTransaction()
                 let report = try state.machine.apply(
                     batch, in: transaction, workByteCountMax: limits.workByteCountMax, for: proposer)
                 try commit(transaction, of: report, state)

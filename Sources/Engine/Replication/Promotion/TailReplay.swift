@@ -55,12 +55,12 @@ struct TailReplay {
             while let step = try machine.nextStep(of: entries, within: configuration.applyLimits) {
                 switch step {
                 case .batch(let batch):
-                    let transaction = store.makeTransaction()
                     // Starts count from 1, so no result is reported.
-                    let report = try machine.apply(
-                        batch, in: transaction, workByteCountMax: configuration.applyLimits.workByteCountMax,
+                    let (report, next) = try storage.applySpilling(
+                        batch, to: &machine, in: store, within: configuration.applyLimits,
                         for: Proposer(node: configuration.nodeID, start: 0))
-                    try store.commit(transaction, durability: .buffered)
+                    if next !== store { store.close() }
+                    store = next
                     entries = entries.drop { $0.index <= report.index }
                 case .replacement(let replacement, let entry):
                     guard try replace(by: replacement, at: entry) else { return }

@@ -21,18 +21,29 @@ extension StateStorage {
     package func restore(
         _ file: UInt128, at index: LogIndex, _ term: Term, change: (RocksDBStore) throws -> Void
     ) throws -> RocksDBStore {
+        func unpack(into path: String) throws {
+            try StateStorageError.files { () throws(FileSystemError) in try fileSystem.makeDirectory(path) }
+            let opened = try OpenedBackup(openingStateOf: restoringPath, id: file, fileSystem: fileSystem)
+            var sections = BackupSections(of: opened)
+            _ = try sections.unpackStore(into: path, fileSystem)
+        }
+        let store = try replaceStore(at: index, term, fill: unpack, change: change)
+        // What cannot be removed now goes at the next start.
+        try? fileSystem.removeAll(restoringPath)
+        return store
+    }
+
+    /// - Parameter fill: makes the directory of the new store at that path, with durable files.
+    func replaceStore(
+        at index: LogIndex, _ term: Term, fill: (String) throws -> Void, change: (RocksDBStore) throws -> Void = { _ in }
+    ) throws -> RocksDBStore {
         try? removeClosedStores()
         let replaced = stores.withLock { $0.pointer }
         let pointer = StorePointer(.restored, index: index, term: term, number: (replaced?.number ?? 0) + 1)
         let path = storePath(pointer)
-        try StateStorageError.files { () throws(FileSystemError) in
-            // What a failed attempt left.
-            try fileSystem.removeAll(path)
-            try fileSystem.makeDirectory(path)
-        }
-        let opened = try OpenedBackup(openingStateOf: restoringPath, id: file, fileSystem: fileSystem)
-        var sections = BackupSections(of: opened)
-        _ = try sections.unpackStore(into: path, fileSystem)
+        // What a failed attempt left.
+        try StateStorageError.files { () throws(FileSystemError) in try fileSystem.removeAll(path) }
+        try fill(path)
         let store = try openStore(at: path)
         do {
             try change(store)
@@ -49,8 +60,6 @@ extension StateStorage {
             stores.pointer = pointer
             stores.replaced.append(storePath(replaced))
         }
-        // What cannot be removed now goes at the next start.
-        try? fileSystem.removeAll(restoringPath)
         return store
     }
 }

@@ -12,7 +12,7 @@ import Synchronization
 /// <kv_path>/             the store, until one is installed
 ///   STORE                which directory is the store since then
 ///   installed-9-2-1/     the store that was installed at entry 9 of term 2
-///   restored-9-2-1/      the store that entry 9 of term 2 has made of a snapshot file
+///   restored-9-2-1/      the store that entry 9 of term 2 has made of a snapshot file, or by spilling
 /// <snapshots>/
 ///   9-2/                 this node's snapshot at entry 9 of term 2: files of RocksDB, linked, and `manifest`
 ///   taking/              one that is being made
@@ -43,6 +43,8 @@ package final class StateStorage: Sendable {
         var restoring: String { "\(snapshots)/restoring" }
         /// A checkpoint on which a promotion tries out the log.
         var rehearsal: String { "\(keyValue)/rehearsal" }
+        /// Checkpoints for an entry that does not fit into memory.
+        var spill: String { "\(keyValue)/spill" }
     }
 
     /// What the state's directory is now, and those it was before that somebody may still read.
@@ -152,7 +154,7 @@ package final class StateStorage: Sendable {
             for other in installed where other != pointer && other.number >= pointer?.number ?? 0 {
                 try fileSystem.removeAll(storePath(other))
             }
-            for path in [paths.taking, "\(paths.taking).tmp", paths.restoring, paths.rehearsal] {
+            for path in [paths.taking, "\(paths.taking).tmp", paths.restoring, paths.rehearsal, paths.spill] {
                 try fileSystem.removeAll(path)
             }
             try ExportedCheckpoints.removeAll(in: directory, fileSystem: fileSystem)

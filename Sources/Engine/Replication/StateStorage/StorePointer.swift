@@ -16,7 +16,7 @@ struct StorePointer: Hashable, Sendable {
     enum Origin: String, Sendable {
         /// A snapshot of a peer: the log begins behind it.
         case installed
-        /// A snapshot file, by an entry of the log, which goes on.
+        /// A snapshot file or a spilled transaction, by an entry of the log, which goes on.
         case restored
     }
 
