@@ -92,7 +92,8 @@ final class DeadlineTests: Sendable {
         try await open(day: 2) { engine in
             let worker = LifecycleWorker(
                 logger: bed.configuration().logger, turn: .zero, keptScanCountMax: 2, isInCharge: { true })
-            #expect(try await pass(engine, of: [worker]) == LifecycleTotals(objectCount: 120, byteCount: 120))
+            let totals = try await pass(engine, of: [worker])
+            #expect(totals == LifecycleTotals(objectCount: 120, byteCount: 120))
             #expect(worker.figures.keptScanCountPeak == 2)
         }
     }
