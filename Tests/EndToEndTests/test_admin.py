@@ -131,6 +131,7 @@ def test_a_dead_node_is_replaced_by_a_new_one(own_cluster):
     others = [node for node in cluster.nodes if node is not dead]
     dead.kill()
     new = cluster.newcomer(4).start()
+    assert new.status()
     with Load(others, BUCKET) as load:
         load.wait_for(50)
         # With a wrong address it is refused, and nothing is changed.
@@ -189,6 +190,7 @@ def test_a_wiped_node_is_replaced_under_a_new_id(own_cluster):
     assert status == 409 and reply["code"] == "AlreadyMember"
     wiped.kill()
     new = cluster.newcomer(7).start()
+    assert new.status()
     run = rustfs_admin("metadata", "replace-node", "--id", wiped.number, "--new-id", 7, "--address", address(new), "--yes", node=other)
     assert run.code == 0, run
     cluster.forget(wiped)

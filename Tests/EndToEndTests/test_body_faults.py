@@ -103,7 +103,12 @@ def test_a_client_cannot_leave_tombstones_behind(cluster, path):
             with PiecewisePut(node, path, len(body)) as upload:
                 upload.send(sent)
                 time.sleep(pause / 500)
-    wait_until(lambda: node.client().request("DELETE", path).status == 204 and not any(map(bodies, cluster.nodes)), 30, "no bodies")
+
+    def is_empty():
+        # An upload may still commit after its client has left.
+        return node.client().request("DELETE", path).status == 204 and not any(half_written(each) or bodies(each) for each in cluster.nodes)
+
+    wait_until(is_empty, 30, "no bodies")
     assert [status(each)["abandoned"] for each in cluster.nodes] == before
 
 
@@ -113,7 +118,7 @@ def test_a_client_cannot_leave_tombstones_behind(cluster, path):
 @pytest.mark.parametrize("victim_role", ["follower", "leader"])
 def test_a_node_that_dies_in_the_middle_of_a_put_gets_the_body_when_it_is_back(cluster, path, victim_role):
     one, other = followers(cluster)
-    victim = one if victim_role == "follower" else cluster.leader()
+    victim = one if victim_role == "follower" else cluster.wait_for_leader()
     body = os.urandom(LARGE_BYTES)
     with put_in_progress(cluster, other, path, body) as upload:
         victim.kill()
@@ -150,7 +155,7 @@ def test_a_put_outlasts_a_rolling_restart_of_the_other_nodes(cluster, path, rest
 
 def test_a_put_waits_for_a_peer_that_is_about_to_connect(cluster, path):
     receiver, late = followers(cluster)
-    leader, body = cluster.leader(), os.urandom(300_000)
+    leader, body = cluster.wait_for_leader(), os.urandom(300_000)
     assert late.stop() == 0
     with PiecewisePut(receiver, path, len(body)) as upload:
         upload.send(body[:-1])
@@ -191,7 +196,7 @@ def test_the_node_that_receives_dies_and_nothing_half_stored_is_left(cluster, pa
 
 def test_a_body_whose_proposal_is_lost_is_swept_after_the_grace_time(cluster, path):
     receiver, other = followers(cluster)
-    leader = cluster.leader()
+    leader = cluster.wait_for_leader()
     link = {"from": receiver.number, "to": leader.number, "hold": True}
     body = os.urandom(4 * MIB)
     try:
@@ -222,7 +227,7 @@ def test_a_replica_that_stands_still_does_not_slow_a_put_and_catches_up(cluster,
             upload.send(body[2 * MIB :])
             assert upload.reply().status == 200
             assert time.monotonic() - began < BEHIND_SECONDS
-            assert get(cluster.leader(), path).body == body
+            assert get(cluster.wait_for_leader(), path).body == body
         finally:
             still.process.send_signal(signal.SIGCONT)
     wait_for_same_bodies(cluster.nodes, 1)

@@ -381,6 +381,15 @@ def troubles(node):
     return [line for line in node.log().splitlines() if "cannot connect to a peer" in line and "level=warning" in line]
 
 
+def test_a_node_that_starts_slowly_is_waited_for_and_a_dead_one_keeps_its_ports(own_cluster):
+    node = own_cluster().nodes[0]
+    node.command_prefix = ["sh", "-c", 'sleep 0.2; exec "$@"', "sh"]
+    assert node.start().status()["state"] == "forming"
+    node.kill()
+    assert node.status() is None
+    assert not set(node.cluster.ports()) & set(own_cluster().ports())
+
+
 def test_nodes_that_are_configured_differently_found_no_cluster(own_cluster):
     cluster = own_cluster()
     odd = cluster.nodes[1]
@@ -389,8 +398,7 @@ def test_nodes_that_are_configured_differently_found_no_cluster(own_cluster):
     for node in cluster.nodes:
         node.start()
     wait_until(lambda: "A peer is configured with a different node list" in cluster.nodes[0].log(), 20, "the log names it")
-    # A node talks to its peers before it opens its admin port.
-    assert wait_until(cluster.nodes[0].status, 60, cluster.nodes[0].log)["state"] == "forming" and not cluster.nodes[0].is_ready()
+    assert cluster.nodes[0].status()["state"] == "forming" and not cluster.nodes[0].is_ready()
     assert odd.stop() == 0
     cluster.write_configuration(odd)
     odd.start()
@@ -420,7 +428,7 @@ def test_a_single_node_becomes_a_cluster_in_place(own_cluster):
         node.start()
     cluster.wait_until_ready(120)
     wait_until(
-        lambda: {member["role"] for member in cluster.leader().status()["nodes"]} == {"leader", "follower"}, 60,
+        lambda: {member["role"] for member in cluster.wait_for_leader().status()["nodes"]} == {"leader", "follower"}, 60,
         "the two new nodes vote")
     assert put(cluster.nodes[1], "new").status == 200
     cluster.wait_until_equal()

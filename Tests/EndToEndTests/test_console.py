@@ -485,6 +485,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     console.inspect("trouble")
     for number, opener, verb in ((4, f"Replace node {doomed.number}", "Replace"), (5, "Add node", "Add")):
         new = cluster.newcomer(number).start()
+        assert new.status()
         console.press(opener)
         console.answer(verb, {"Id of the new node": number, "Peer address": f"127.0.0.1:{new.peer_port}"})
         if number == 4:

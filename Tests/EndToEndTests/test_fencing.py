@@ -29,6 +29,7 @@ def test_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_si
     succeeds(reinstate(old, abandoned))
     old.start()
     wait_until(lambda: "now ignore the abandoned cluster" in old.log(), 60, old.log)
+    cluster.wait_until_ready(nodes=[old])
     late = cluster.join("east", via=old)
     put(late, "/before")
 

@@ -315,7 +315,7 @@ def test_a_watcher_goes_on_at_another_node(own_cluster):
     written = stores[0].PutObject(**put("feed", "last", b"x"))
     read = messages.ReadOptions(consistency=messages.ReadOptions.EVENTUAL, min_index=written.applied_index)
     assert stores[1].GetObject(bucket="feed", key="last", read=read).data == b"x"
-    cluster.leader().kill()
+    cluster.wait_for_leader().kill()
     alive = [store for store, node in zip(stores, cluster.nodes) if node.process]
     wait_until(lambda: _succeeds(lambda: alive[0].PutObject(**put("feed", "after"))), 30, "a write without the leader")
 

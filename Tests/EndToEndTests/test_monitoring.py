@@ -74,7 +74,7 @@ class Prometheus:
 
     def ask(self, path):
         try:
-            with urllib.request.urlopen(self.base + path, timeout=5) as response:
+            with urllib.request.urlopen(self.base + path, timeout=30) as response:
                 return response.read()
         except OSError:
             return None
@@ -97,7 +97,7 @@ class Prometheus:
 
 def page(node, accept="text/plain"):
     request = urllib.request.Request(f"http://127.0.0.1:{node.admin_port}/metrics", headers={"Accept": accept})
-    with urllib.request.urlopen(request, timeout=10) as response:
+    with urllib.request.urlopen(request, timeout=30) as response:
         return response.read().decode()
 
 

@@ -57,7 +57,7 @@ def wait_for_rounds(outside, count):
 
 def test_the_collector_waits_for_a_member_that_is_down(start, outside):
     cluster = start(3).cluster
-    leader = cluster.leader()
+    leader = cluster.wait_for_leader()
     kept, deleted = write(leader, outside, "kept"), write(leader, outside, "deleted")
     absent = next(node for node in cluster.nodes if node is not leader)
     absent.kill()
@@ -161,7 +161,7 @@ def test_most_of_a_store_is_deleted_only_after_a_confirmation(start, outside):
 
 def test_only_one_of_two_copies_of_a_bucket_takes_uploads(start, outside, tmp_path):
     cluster = start(3, extra=stores_section(outside.settings(prefix="old"))).cluster
-    leader = cluster.leader()
+    leader = cluster.wait_for_leader()
     moved = next(node for node in cluster.nodes if node is not leader)
 
     def copy(source, target):

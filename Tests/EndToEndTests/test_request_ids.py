@@ -48,7 +48,8 @@ def test_every_write_answers_the_same_at_other_nodes(own_cluster):
     thrice("DeleteBucket", bucket="once")
 
     # Without a quorum, a retry cannot learn what became of the first attempt.
-    survivor = next(node for node in cluster.nodes if node is not cluster.leader())
+    leader = cluster.wait_for_leader()
+    survivor = next(node for node in cluster.nodes if node is not leader)
     for node in cluster.nodes:
         if node is not survivor:
             node.kill()

@@ -207,6 +207,7 @@ def test_members_that_come_later_need_no_file(own_cluster):
     restored(cluster.nodes[1], path)
     wait_for_same_bodies(cluster.nodes, large(contents), seconds=90)
     new = cluster.newcomer(4).start()
+    assert new.status()
     done = rustfs_admin("metadata", "add-node", "--id", 4, "--address", f"127.0.0.1:{new.peer_port}", node=cluster.nodes[0])
     assert done.code == 0, done
     cluster.wait_until_equal()

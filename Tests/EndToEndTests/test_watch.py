@@ -57,7 +57,7 @@ def test_every_change_once_and_in_order(own_cluster):
     expected = [("bucket-created", None)]
     for number in range(300):
         if number == 100:
-            killed = cluster.leader()
+            killed = cluster.wait_for_leader()
             killed.kill()
             clients = [s3_client(node) for node in cluster.nodes if node is not killed]
             cluster.wait_for_leader()

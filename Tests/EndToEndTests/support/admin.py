@@ -9,7 +9,7 @@ import subprocess
 
 import yaml
 
-from support.cluster import BINARY, ENVIRONMENT, ROOT
+from support.cluster import BINARY, ENVIRONMENT, ROOT, wait_until_listening
 
 ADMIN_BINARY = pathlib.Path(os.environ.get("RUSTFS_ADMIN_BINARY", BINARY.parent / "rustfs-admin"))
 
@@ -32,6 +32,7 @@ def rustfs_admin(*arguments, node=None, environment=None, timeout=120):
     """Runs the program, without a terminal. `node`: whom it asks, where the arguments do not say."""
     command = [str(ADMIN_BINARY), *map(str, arguments)]
     if node is not None:
+        wait_until_listening(node)
         command += ["--endpoint", f"http://127.0.0.1:{node.admin_port}"]
     return Run(subprocess.run(
         command, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=timeout, env={**ENVIRONMENT, **(environment or {})}))
@@ -46,6 +47,7 @@ def ask(node, method, path, document=None, body=None, headers=None, token=None, 
         body = json.dumps(document)
     if body is not None:
         fields.setdefault("Content-Type", "application/json")
+    wait_until_listening(node)
     connection = http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=timeout)
     try:
         connection.request(method, path, body=body, headers=fields)

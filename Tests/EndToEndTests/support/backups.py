@@ -9,7 +9,7 @@ from support.cluster import BINARY, ENVIRONMENT, wait_until
 
 def ask(node, document, content_type="application/json", path="/metadata/snapshots"):
     """Status and answer of `POST /metadata/snapshots`."""
-    connection = http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=10)
+    connection = http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=60)
     try:
         body = document if isinstance(document, bytes) else json.dumps(document).encode()
         connection.request("POST", path, body=body, headers={"Content-Type": content_type})

@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import time
+import weakref
 
 from support.light import LightClient
 from support.proxy import Proxy
@@ -22,6 +23,9 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 PORTS_OF_PROCESS = 1000
 # A long wait slows down to this interval. The benchmarks time their waits, so only the tests raise it.
 POLL_SECONDS_MAX = 0.02
+# Whether requests wait for a node that is starting or slow. Chaos and the benchmarks must see those, so only the tests set it.
+IS_PATIENT = False
+OPEN_CLUSTERS = weakref.WeakSet()
 
 
 @functools.cache
@@ -38,11 +42,14 @@ def port_claim():
 
 
 def free_ports(count, after=None):
-    """Ports that nothing listens on now, below those that the system gives to clients."""
+    """Ports that nothing listens on now and no stopped node will need again, below those that the system gives to clients."""
+    reserved = {port for cluster in OPEN_CLUSTERS for port in cluster.ports()}
     first, _ = port_claim()
     ports, candidate = [], after or first
     for _ in range(PORTS_OF_PROCESS):
         candidate = first + (candidate - first + 1) % PORTS_OF_PROCESS
+        if candidate in reserved:
+            continue
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", candidate))
@@ -63,16 +70,23 @@ def free_port_row(count):
 
 
 def wait_until(condition, seconds, what):
-    """Waits until `condition()` is true and returns it; `what` may be a function."""
-    began = time.monotonic()
+    """Waits until `condition()` is true and returns it; `what` may be a function. The host may stall, so the longest poll does not count."""
+    began, waited, longest = time.monotonic(), 0, 0
     while True:
         value = condition()
         if value:
             return value
-        waited = time.monotonic() - began
-        if waited > seconds:
+        before, waited = waited, time.monotonic() - began
+        longest = max(longest, waited - before)
+        if waited - longest > seconds:
             raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
         time.sleep(min(0.02 + waited / 10, POLL_SECONDS_MAX))
+
+
+def wait_until_listening(node):
+    """A node logs and talks to its peers first, then opens its ports one by one. `Server.start` waits for that itself."""
+    if IS_PATIENT and isinstance(node, Node):
+        wait_until(lambda: not node.is_starting(), 120, lambda: f"node {node.number} listens:\n{node.log()[-3000:]}")
 
 
 class Node:
@@ -86,6 +100,7 @@ class Node:
         self.directory = cluster.directory / f"node-{number}"
         self.directory.mkdir(parents=True, exist_ok=True)
         self.log_path = self.directory / "server.log"
+        self.output_path = self.directory / "server.out"
         self.process = None
         self.environment = {}
         self.command_prefix = []
@@ -98,10 +113,10 @@ class Node:
     def start(self):
         assert self.process is None, f"node {self.number} runs already"
         self.starts += 1
-        with open(self.log_path, "ab") as log:
+        with open(self.log_path, "ab") as log, open(self.output_path, "wb") as output:
             self.process = subprocess.Popen(
                 [*self.command_prefix, str(BINARY), "--config", str(self.configuration_path)], stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL, stderr=log, env={**ENVIRONMENT, "RUSTFS_GRPC_ADDRESS": self.grpc_address, **self.environment}, start_new_session=True,
+                stdout=output, stderr=log, env={**ENVIRONMENT, "RUSTFS_GRPC_ADDRESS": self.grpc_address, **self.environment}, start_new_session=True,
             )
         return self
 
@@ -138,8 +153,26 @@ class Node:
         """The exit code of a process that has ended by itself, else None."""
         return self.process.poll() if self.process is not None else None
 
-    def admin(self, path, timeout=2):
-        """Status and text of a page; (None, reason) while nothing answers."""
+    def is_running(self):
+        """The process has neither ended nor been paused."""
+        process = self.process
+        if process is None:
+            return False
+        try:
+            return pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(") ")[2][0] not in "TZX"
+        except (FileNotFoundError, ProcessLookupError):
+            return False
+
+    def is_starting(self):
+        return self.is_running() and "ready" not in self.output_path.read_text().splitlines()
+
+    def admin(self, path, timeout=None):
+        """Status and text of a page; (None, reason) if nothing answers."""
+        wait_until_listening(self)
+        return self._get(path, timeout)
+
+    def _get(self, path, timeout=None):
+        timeout = timeout or (30 if IS_PATIENT and self.is_running() else 2)
         connection = http.client.HTTPConnection("127.0.0.1", self.admin_port, timeout=timeout)
         try:
             connection.request("GET", path)
@@ -150,14 +183,15 @@ class Node:
         finally:
             connection.close()
 
-    def status(self, timeout=2):
+    def status(self, timeout=None):
         code, text = self.admin("/metadata/status", timeout)
         return json.loads(text) if code == 200 else None
 
     def is_ready(self):
-        return self.admin("/health/ready")[0] == 200
+        return self._get("/health/ready")[0] == 200
 
     def client(self, timeout=15):
+        wait_until_listening(self)
         return LightClient(self.s3_port, timeout=timeout)
 
     def log(self):
@@ -192,6 +226,11 @@ class Cluster:
             self.proxy = Proxy([(node.number, self.outer_ports[node.number - 1], node.peer_port) for node in self.nodes], seed)
         for node in self.nodes:
             self.write_configuration(node)
+        self.reserved_ports = ports
+        OPEN_CLUSTERS.add(self)
+
+    def ports(self):
+        return self.reserved_ports + [port for node in self.nodes for port in (node.s3_port, node.admin_port, node.peer_port, node.grpc_port)]
 
     def node(self, number):
         return next(node for node in self.nodes if node.number == number)
@@ -268,7 +307,8 @@ class Cluster:
         return self.node(max(known, key=lambda status: status["term"])["leader_id"]) if known else None
 
     def wait_for_leader(self, seconds=30):
-        return wait_until(self.leader, seconds, "a leader")
+        """Followers go on naming a leader for a while after it was killed."""
+        return wait_until(lambda: (leader := self.leader()) and leader.process and leader, seconds, "a leader")
 
     def wait_until_equal(self, seconds=60, nodes=None):
         """Waits until the nodes have applied the same entries; asserts that the states are equal, and returns (index, digest)."""
@@ -287,6 +327,7 @@ class Cluster:
 
     def close(self):
         """Kills what still runs. Data stays."""
+        OPEN_CLUSTERS.discard(self)
         for node in self.nodes:
             node.kill()
         if self.proxy:

@@ -156,7 +156,7 @@ class Server:
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))
 
     def admin(self, path):
-        with urllib.request.urlopen(self.admin_url + path, timeout=10) as reply:
+        with urllib.request.urlopen(self.admin_url + path, timeout=30) as reply:
             return reply.status, reply.read().decode()
 
     def body_files(self):

@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from support.cluster import BINARY, ENVIRONMENT, Cluster, Node, free_ports, wait_until
+from support.cluster import BINARY, ENVIRONMENT, Cluster, Node, free_ports, wait_until, wait_until_listening
 from support.proxy import Proxy
 
 ADMIN_BINARY = os.environ.get("RUSTFS_ADMIN_BINARY", str(BINARY.parent / "rustfs-admin"))
@@ -27,7 +27,7 @@ class Sites(Cluster):
             # The proxy identifies nodes by their hellos, which a secret would hide.
             options.setdefault("security", {})
         super().__init__(directory, count=0, **options)
-        ports = free_ports(5 * NODE_COUNT_MAX)
+        ports = self.reserved_ports = free_ports(5 * NODE_COUNT_MAX)
         self.unused_ports = [ports[first : first + 5] for first in range(0, len(ports), 5)]
         if round_trip_ms is not None:
             # An id is unknown until its node has joined, so the receiving end of a link is named by its port.
@@ -93,6 +93,7 @@ class Sites(Cluster):
 
     def run(self, *arguments, node=None):
         """Runs `rustfs-admin` against `node` or else the leader. It must succeed; returns its standard output."""
+        wait_until_listening(node)
         command = [ADMIN_BINARY, *map(str, arguments), "--endpoint", (node or self.wait_for_leader()).admin_url]
         token = {"RUSTFS_ADMIN_TOKEN": self.admin["token"].strip('"')} if "token" in self.admin else {}
         done = subprocess.run(
