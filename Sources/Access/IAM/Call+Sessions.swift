@@ -83,7 +83,6 @@ extension Call {
         session.subjectID = role.id
         session.name = name
         session.tags = tags + (action == .assumeRole ? [] : request.webIdentity?.sessionTags ?? [])
-        if let origin = SessionOrigin(of: caller, now: now) { session.tags.append(origin.tag) }
         try limit(&session)
         let (credentials, percent) = try begin(session, seconds: seconds)
         let assumed = role.principal(sessionName: name, canonicalID: canonicalID)
@@ -131,6 +130,11 @@ extension Call {
         guard percent < 100 else {
             throw IAMError(
                 "PackedPolicyTooLarge", 400, "Packed size of session tags and policies exceeds the limit: \(percent)%")
+        }
+        if session.subject == .role, let origin = SessionOrigin(of: caller, now: now) {
+            session.tags.append(origin.tag)
+            // Until the upgrade is over, such a token is the same as one from a member that has not been upgraded.
+            if !request.allowsLongerTokens, session.encode().count > Session.byteCountMax { session.tags.removeLast() }
         }
         let credentials: IAMValue = [
             "AccessKeyId": .text(session.accessKeyID), "SecretAccessKey": .text(session.secretAccessKey),

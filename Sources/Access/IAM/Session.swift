@@ -3,6 +3,8 @@
 package struct Session: Recorded, Equatable, Sendable {
     /// Clients send the token in a header with each request, in base64. Servers bound all headers together by 16 KiB or less.
     package static let byteCountMax = 6 * 1024
+    /// The tag of a `SessionOrigin` comes on top.
+    private static let originByteCountMax = 128
 
     enum Subject: String, Sendable {
         case user, role
@@ -47,7 +49,9 @@ package struct Session: Recorded, Equatable, Sendable {
     package func encode() -> [UInt8] { RecordCoder.encode(self) }
 
     package static func decode(_ bytes: [UInt8]) throws(IAMError) -> Session {
-        guard bytes.count <= byteCountMax, let session: Session = RecordCoder.decode(bytes) else { throw .invalidToken }
+        guard bytes.count <= byteCountMax + originByteCountMax, let session: Session = RecordCoder.decode(bytes) else {
+            throw .invalidToken
+        }
         return session
     }
 }

@@ -95,6 +95,7 @@ extension IAMStore {
             sessionToken: { session in Base64.encode(seal(session.encode(), SecretSealer.sessionContext)) })
         request.configuredAccount = { [accounts] in accounts.configuredAccount(accessKey: $0) }
         request.canStoreWiderPolicies = engine.canStore(.widerPolicies)
+        request.allowsLongerTokens = engine.canStore(.accessScopes)
         request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
         request.webIdentity = webIdentity
