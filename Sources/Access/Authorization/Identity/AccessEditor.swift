@@ -15,11 +15,9 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
 
     /// The first of a queue loses at most once to each editor that joins it.
     private static var attemptCountMax: Int { 256 }
-    /// If the first of a queue does nothing for so long, its node has probably stopped.
-    private static var patience: Duration { .seconds(3) }
 
     private let engine: Engine
-    private let ticket = (0..<EditorQueue.ticketByteCount).map { _ in UInt8.random(in: .min ... .max) }
+    private let id = (0..<EditorQueue.idByteCount).map { _ in UInt8.random(in: .min ... .max) }
     private let workers = AccountWorkers()
 
     init(_ engine: Engine) { self.engine = engine }
@@ -39,9 +37,12 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         let worker = workers[scope.name]
         await worker.turn.lock(isUrgent: isUrgent)
         defer { worker.turn.unlock() }
+        var lostTime = Duration.zero
         for attempt in 0..<Self.attemptCountMax {
+            let hasLost = (attempt > 1 || lostTime > .seconds(1)) && scope != .cluster
             // This node has applied the change that was faster, so there is no need to ask the leader.
-            let records = try await awaitTurn(of: scope, hasLost: attempt > 1 && scope != .cluster, worker)
+            let records = try await awaitTurn(of: scope, hasLost: hasLost, lostTime: lostTime, worker)
+            let start = ContinuousClock.now
             if attempt > 0 || records.version != decided.version {
                 decided = records
                 edit = await decide(records)
@@ -51,26 +52,28 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
             var request = engine.changeAccess(changes, of: owner, in: records)
             if request.owner != nil, let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
             if try await write(request) { return edit.answer }
+            lostTime += start.duration(to: .now)
         }
         throw EngineError(.accessChanged)
     }
 
     /// - Returns: records in which the queue is empty, or has this editor first.
     private func awaitTurn(
-        of owner: AccessOwner, hasLost: Bool, _ worker: AccountWorker
+        of owner: AccessOwner, hasLost: Bool, lostTime: Duration, _ worker: AccountWorker
     ) async throws(EngineError) -> AccessRecords {
         var seen: (version: CommitPosition?, time: ContinuousClock.Instant) = (nil, .now)
         while true {
             let records = engine.accessRecords
             let queue = EditorQueue(of: owner, in: records)
-            if queue.tickets.isEmpty ? !hasLost : queue.tickets[0] == ticket { return records }
+            if queue.ids.isEmpty ? !hasLost : queue.ids[0] == id { return records }
             let version = records.versions?[AccessScope(owner)]
             if version != seen.version { seen = (version, .now) }
-            if !queue.tickets.contains(ticket) {
+            if !queue.ids.contains(id) {
+                let ticket = EditorQueue.ticket(of: id, lostTime: lostTime)
                 var joining = ChangeAccess(expected: nil, changes: [AccessChange(key: queue.key, value: ticket)], owner: owner)
                 joining.appends = true
                 try await engine.write(joining)
-            } else if seen.time.duration(to: .now) > Self.patience {
+            } else if seen.time.duration(to: .now) > queue.patience {
                 _ = try await write(engine.changeAccess(queue.advancing, of: owner, in: records))
             } else {
                 await worker.pause(for: .milliseconds(2))
@@ -90,16 +93,25 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
 
 /// The editors that wait to change an account's records. It only orders them: versions keep their changes correct.
 private struct EditorQueue {
-    static let ticketByteCount = 8
+    static let idByteCount = 7
 
     let key: String
-    let tickets: [[UInt8]]
+    /// Each has the extra seconds that its editor needs for a turn, and then that editor's id.
+    private let tickets: [[UInt8]]
 
     init(of owner: AccessOwner, in records: AccessRecords) {
         key = owner.name + "/editors"
-        let (bytes, size) = (records[key] ?? [], Self.ticketByteCount)
+        let (bytes, size) = (records[key] ?? [], 1 + Self.idByteCount)
         tickets = stride(from: 0, to: bytes.count, by: size).map { Array(bytes[$0...].prefix(size)) }
     }
+
+    /// - Parameter lostTime: how long the editor's refused attempts took. A node that lags needs as long for the next one.
+    static func ticket(of id: [UInt8], lostTime: Duration) -> [UInt8] { [UInt8(min(lostTime.components.seconds, 27))] + id }
+
+    var ids: [[UInt8]] { tickets.map { Array($0.dropFirst()) } }
+
+    /// If the first does nothing for so long, its node has probably stopped.
+    var patience: Duration { .seconds(3 + Int(tickets.first?.first ?? 0)) }
 
     /// Removes the first, if there is one.
     var advancing: [AccessChange] {
