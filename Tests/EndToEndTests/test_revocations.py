@@ -6,6 +6,7 @@ import itertools
 import json
 import threading
 import time
+import types
 
 import boto3
 import botocore.exceptions
@@ -13,9 +14,11 @@ import grpc
 import pytest
 import requests
 from support.admin import rustfs_admin
-from support.clients import REGION, make_client, make_user
+from support.balancing import add_s3_settings
+from support.clients import REGION, make_client, make_user, raw
 from support.cluster import Cluster, wait_until
 from support.rpc import Store
+from support.server import USERS
 
 
 def policy(effect="Allow", **statement):
@@ -36,6 +39,8 @@ def code(call, *arguments, **parameters):
 def nodes(workspace):
     """The leader, and a follower whose messages take long to reach it."""
     cluster = Cluster(workspace / "revocations", proxied=True)
+    users = [{"access_key": USERS[name][0], "secret_key": USERS[name][1], "canonical_id": name, "display_name": name} for name in ("alice", "bob")]
+    add_s3_settings(cluster, f"  users: {json.dumps(users)}\n")
     key = workspace / "revocations.key"
     key.write_text("0123456789abcdef" * 4)
     key.chmod(0o600)
@@ -116,13 +121,84 @@ def test_nothing_commits_after_a_revocation_and_other_changes_fail_nothing(nodes
         lambda number: store.Commit(operations=[{"put": {"object": {"bucket": "work", "key": f"commit-{number}"}, "data": b""}}]),
         lambda _: store.GrantLease(ttl_ms=3_600_000),
     ]
-    with until_denied(lambda number: own_iam.create_user(UserName=f"other-{number}"), *writes * 2):
-        # What the follower has decided stays on its way until the revocation is acknowledged.
-        link = {"from": far.number, "to": leader.number}
-        far.cluster.proxy.apply([{**link, "hold": True}])
+    with until_denied(lambda number: own_iam.create_user(UserName=f"other-{number}"), *writes * 2), held_back(leader, far):
         iam.put_user_policy(UserName="ann", PolicyName="own", PolicyDocument=policy("Deny"))
         acknowledged = state()
+    assert state() == acknowledged
+
+
+@contextlib.contextmanager
+def held_back(leader, far):
+    """What the follower has decided stays on its way until the block ends."""
+    link = {"from": far.number, "to": leader.number}
+    far.cluster.proxy.apply([{**link, "hold": True}])
+    try:
+        yield
+    finally:
         far.cluster.proxy.apply([{**link, "delay_ms": [200, 200]}])
+
+
+def block_account(server, user, *settings):
+    account = make_client(server, user, "sts").get_caller_identity()["Account"]
+    body = f"<PublicAccessBlockConfiguration>{''.join(f'<{each}>true</{each}>' for each in settings)}</PublicAccessBlockConfiguration>"
+    endpoint = types.SimpleNamespace(address=("127.0.0.1", server.s3_port))
+    assert raw(endpoint, "PUT", "/v20180820/configuration/publicAccessBlock", {"x-amz-account-id": account}, body.encode(), user).status == 200
+
+
+def public(bucket, key="*"):
+    return policy(Action="s3:GetObject", Principal="*", Resource=f"arn:aws:s3:::{bucket}/{key}")
+
+
+@pytest.mark.parametrize("way", ["policy", "block"])
+def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
+    leader, far = nodes
+    owner, root, s3 = make_client(leader, "alice"), make_client(leader), make_client(far)
+    source, target = f"source-{way}", f"copies-{way}"
+    block_account(leader, "alice", "IgnorePublicAcls")
+    owner.create_bucket(Bucket=source)
+    owner.put_bucket_policy(Bucket=source, Policy=public(source))
+    owner.put_object(Bucket=source, Key="a", Body=b"x")
+    s3.create_bucket(Bucket=target)
+    upload = {"Bucket": target, "Key": "parts", "UploadId": s3.create_multipart_upload(Bucket=target, Key="parts")["UploadId"]}
+
+    def state():
+        return root.list_objects_v2(Bucket=target)["KeyCount"], len(root.list_parts(**upload)["Parts"])
+
+    copies = [
+        lambda number: s3.copy_object(Bucket=target, Key=str(number), CopySource=f"{source}/a"),
+        lambda number: s3.upload_part_copy(**upload, PartNumber=number + 1, CopySource=f"{source}/a"),
+    ]
+    with until_denied(*copies * 6), held_back(leader, far):
+        if way == "policy":
+            owner.delete_bucket_policy(Bucket=source)
+        else:
+            block_account(leader, "alice", "RestrictPublicBuckets")
+        acknowledged = state()
+    assert state() == acknowledged
+
+
+def test_nothing_becomes_public_after_the_account_has_blocked_that(nodes):
+    leader, far = nodes
+    near, s3 = make_client(leader, "bob"), make_client(far, "bob")
+    buckets = [f"opened-{place}" for place in range(6)]
+    for bucket in [*buckets, "listed"]:
+        near.create_bucket(Bucket=bucket, ObjectOwnership="ObjectWriter")
+
+    def state():
+        return {
+            "policies": [near.get_bucket_policy(Bucket=bucket)["Policy"] for bucket in buckets],
+            "buckets": len(near.list_buckets()["Buckets"]),
+            "objects": near.list_objects_v2(Bucket="listed")["KeyCount"],
+        }
+
+    calls = [call for bucket in buckets for call in (
+        lambda number, bucket=bucket: s3.put_bucket_policy(Bucket=bucket, Policy=public(bucket, number)),
+        lambda number: s3.create_bucket(Bucket=f"public-{number}", ObjectOwnership="ObjectWriter", ACL="public-read"),
+        lambda number: s3.put_object(Bucket="listed", Key=str(number), ACL="public-read"),
+    )]
+    with until_denied(*calls), held_back(leader, far):
+        block_account(leader, "bob", "BlockPublicPolicy", "BlockPublicAcls")
+        acknowledged = state()
     assert state() == acknowledged
 
 
@@ -146,6 +222,24 @@ def test_sessions_survive_a_rotation_and_end_with_their_user(nodes):
     assert {code(each.get_caller_identity) for each in sessions} == {"OK"}
     assert rustfs_admin("user", "disable", "ben", node=leader).code == 0
     assert "OK" not in {code(each.get_caller_identity) for each in sessions}
+
+
+def test_the_largest_session_works_and_ends_with_its_user(nodes):
+    leader, _ = nodes
+    sts, iam = make_client(leader, make_user(leader, "tagged", {"Action": "*"}), "sts"), make_client(leader, service="iam")
+    trust = policy(Action="sts:*", Principal={"AWS": sts.get_caller_identity()["Account"]})
+    role = iam.create_role(RoleName="tagged", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+
+    def assume(length):
+        tags = [{"Key": f"k{place:02}", "Value": "v" * size} for place, size in enumerate([250] * 23 + [length])]
+        return sts.assume_role(RoleArn=role, RoleSessionName="tagged", Tags=tags)
+
+    # Release eacc0c1e has the same bound.
+    assert code(assume, 128) == "PackedPolicyTooLarge"
+    largest = session(leader, assume(127))
+    assert code(largest.get_caller_identity) == "OK"
+    assert rustfs_admin("user", "disable", "tagged", node=leader).code == 0
+    assert code(largest.get_caller_identity) != "OK"
 
 
 def test_every_interface_waits_for_large_policies(nodes):

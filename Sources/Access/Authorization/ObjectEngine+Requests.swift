@@ -27,6 +27,15 @@ extension ObjectEngine {
         return ChangeAccess(expected: records.versions?[AccessScope(owner)], changes: changes, owner: owner)
     }
 
+    /// The public access block of the account that owns the request's bucket. The request's write fails if it has changed by then.
+    package func accountBlock(guarding request: inout ClientRequest) -> PublicAccessBlock {
+        let (records, owner) = (accessRecords, request.bucketOwner)
+        if canStore(.accessScopes) {
+            request.right?.add(AccessGrounds([records.ground(PublicAccessBlock.recordKey(account: owner))]))
+        }
+        return records.publicAccessBlock(of: owner) ?? []
+    }
+
     /// Waits until this node has every write that the cluster has acknowledged.
     package func awaitNewest() async throws(S3Error) {
         do throws(EngineError) { _ = try await awaitRead(.linearizable) } catch { throw S3Error(error) }

@@ -15,6 +15,14 @@ package struct AccessGrounds: Hashable, Sendable {
 
     package init(_ records: [Record]) { lists = [records] }
 
+    /// The key of no access record begins with it.
+    static let bucketPrefix = "bucket:"
+
+    /// The documents of another bucket than the one that is written to. Only the state machine can tell whether these grounds hold.
+    package init(documents: CommitPosition?, of bucket: String) {
+        self.init([Record(key: Self.bucketPrefix + bucket, fingerprint: documents?.index ?? 0)])
+    }
+
     static func fingerprint(of value: [UInt8]) -> UInt64 {
         let number: UInt64 = SHA256.hash(data: value).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
         return max(1, number)

@@ -25,6 +25,8 @@ final class TestEngine: ObjectEngine {
         var vanishing: [DeleteObject?] = []
         /// Runs between the decision and the commit of every write that names a stored body.
         var beforeNamingBody: (@Sendable () async -> Void)?
+        /// The same for a change of the access record with this key.
+        var beforeChanging: (key: String, run: @Sendable () async -> Void)?
         var waitCount = 0
         var updatesInPlace = 0
     }
@@ -72,7 +74,13 @@ final class TestEngine: ObjectEngine {
         if let failure = state.withLock({ $0.failure }) { return completion(.failure(failure)) }
         if case .change(.updateMetadata) = payload { state.withLock { $0.updatesInPlace += 1 } }
         clock.milliseconds.add(1000, ordering: .relaxed)
-        guard payload.namesBody, let interfere = state.withLock({ $0.beforeNamingBody }) else {
+        var interfere = payload.namesBody ? state.withLock({ $0.beforeNamingBody }) : nil
+        if case .change(.changeAccess(let request)) = payload, let hook = state.withLock({ $0.beforeChanging }),
+            request.changes.contains(where: { $0.key == hook.key })
+        {
+            interfere = hook.run
+        }
+        guard let interfere else {
             return real.write(payload, consistency: consistency, completion: completion)
         }
         Task {

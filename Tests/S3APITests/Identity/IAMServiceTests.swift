@@ -309,12 +309,50 @@ struct IAMServiceTests {
         try await engine.expectBodies(isRevoked ? 0 : 1)
     }
 
+    @Test("A copy keeps its bytes through a change of its source's policy, if that still allows it", arguments: [false, true])
+    func overtakenCopy(isRevoked: Bool) async throws {
+        let (service, root) = (service(), TestSigner())
+        for target in ["/source", "/bucket"] { #expect(try await send(.PUT, target, by: root, to: service).status == 200) }
+        #expect(try await send(.PUT, "/source/a", String(repeating: "x", count: 200_000), by: root, to: service).status == 200)
+        let resource = "arn:aws:s3:::source/" + (isRevoked ? "a" : "b")
+        let policy = #"{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"\#(resource)"}}"#
+        let change: @Sendable () async -> Void = {
+            engine.state.withLock { $0.beforeNamingBody = nil }
+            let changed = try? await send(.PUT, "/source?policy", policy, by: TestSigner(), to: service).status
+            let deleted = try? await send(.DELETE, "/source/a", by: TestSigner(), to: service).status
+            #expect(changed == 204 && deleted == 204)
+        }
+        engine.state.withLock { $0.beforeNamingBody = change }
+        let copy = try await send(.PUT, "/bucket/a", headers: ["x-amz-copy-source": "source/a"], by: root, to: service)
+        #expect(copy.status == (isRevoked ? 403 : 200))
+        try await engine.expectBodies(isRevoked ? 0 : 1)
+    }
+
     @Test("An editor that has stopped loses its place in the account's queue")
     func stoppedEditor() async throws {
         let key = AccountID(of: TestSigner.owner).text + "/editors"
-        try await engine.write(ChangeAccess(expected: nil, changes: [AccessChange(key: key, value: Array(1...8))]))
+        try await engine.write(ChangeAccess(expected: nil, changes: [AccessChange(key: key, value: Array(0...7))]))
         #expect(try await perform("Action=CreateUser&UserName=ann", to: service()).status == 200)
         #expect(engine.accessRecords[key] == nil)
+    }
+
+    @Test("An editor whose every write takes seconds keeps its turn")
+    func slowEditor() async throws {
+        let (slow, fast) = (service(), service())
+        let rivals = Mutex<[Task<UInt?, Never>]>([])
+        let lag: @Sendable () async -> Void = {
+            let count = rivals.withLock { $0.count }
+            if count == 10 { return }
+            let rival = Task<UInt?, Never> { try? await perform("Action=CreateUser&UserName=u\(count)", to: fast).status }
+            rivals.withLock { $0.append(rival) }
+            try? await Task.sleep(for: .milliseconds(3300))
+        }
+        engine.state.withLock { $0.beforeChanging = (AccountID(of: TestSigner.owner).text + "/name/user/ann", lag) }
+        defer { engine.state.withLock { $0.beforeChanging = nil } }
+        #expect(try await perform("Action=CreateUser&UserName=ann", to: slow).status == 200)
+        let started = rivals.withLock { $0 }
+        #expect((1..<10).contains(started.count))
+        for rival in started { #expect(await rival.value == 200) }
     }
 
     @Test("An admitted request goes on when its bucket's rules are not in the cache")

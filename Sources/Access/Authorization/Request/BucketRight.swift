@@ -48,6 +48,13 @@ package struct BucketRight: Sendable {
         }
     }
 
+    /// Makes a write with this right depend on more than its own decision has read. Needs `StoredFeature.accessScopes`.
+    package mutating func add(_ more: AccessGrounds) {
+        var all = grounds ?? more
+        all.add(more)
+        basis = Basis(documents: documents, held: held, access: access, scope: scope, grounds: all, caller: basis?.caller)
+    }
+
     package init(documents: CommitPosition? = nil, bucketOwner: Owner, ownership: ObjectOwnership = .bucketOwnerEnforced) {
         basis = documents.map { Basis(documents: $0) }
         self.bucketOwner = bucketOwner

@@ -161,7 +161,7 @@ extension S3Operations {
     }
 
     /// What a new bucket is to have: the ownership that the request names or else the configuration, and the list of its headers.
-    func documentsOfNewBucket(_ request: S3Request) async throws(S3Error) -> BucketDocuments {
+    func documentsOfNewBucket(_ request: inout S3Request) async throws(S3Error) -> BucketDocuments {
         var ownership = objects.defaultOwnership
         if let name = request.headers.first(name: "x-amz-object-ownership") {
             guard let named = ObjectOwnership(rawValue: name) else {
@@ -176,10 +176,9 @@ extension S3Operations {
         documents[.ownershipControls] = ownership.document
         if let list, !list.isEmpty {
             guard ownership != .bucketOwnerEnforced else { throw .aclWithEnforcedOwnership }
-            if list.isPublic, let block = try await newestAccessRecords().publicAccessBlock(of: owner),
-                block.contains(.blockPublicACLs)
-            {
-                throw .publicACLRefused
+            if list.isPublic {
+                try await engine.awaitNewest()
+                if engine.accountBlock(guarding: &request.facts).contains(.blockPublicACLs) { throw .publicACLRefused }
             }
             documents[.accessControlList] = Array(list.text.utf8)
         }

@@ -21,7 +21,8 @@ extension S3Operations {
         // First of all: strangers learn nothing of their policies' faults.
         let stored = try await stored(.publicAccessBlock, request)
         var block = stored.isEmpty ? PublicAccessBlock() : try PublicAccessBlock(stored: stored)
-        if let ofAccount = engine.accessRecords.publicAccessBlock(of: request.facts.bucketOwner) { block.formUnion(ofAccount) }
+        var facts = request.facts
+        block.formUnion(engine.accountBlock(guarding: &facts))
         let tooLarge = S3Error("MalformedPolicy", .badRequest, "Policy is larger than \(Policy.byteCountMax) bytes")
         let bytes = Array(try await request.body.collect(upTo: Policy.byteCountMax, else: tooLarge).bytes.readableBytesView)
         let policy = try await BucketPolicy(toPut: bytes, on: request.bucket, engine, accounts: access.credentials)
@@ -29,7 +30,7 @@ extension S3Operations {
             throw .accessDenied(
                 "The public access block of the bucket or its owner's account does not allow public policies.")
         }
-        return try await store(.policy, policy.stored, request, status: .noContent)
+        return try await store(.policy, policy.stored, request.with(facts), status: .noContent)
     }
 
     func deleteBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
@@ -120,7 +121,7 @@ extension S3Operations {
         return HTTPResponse(status: status, headers: [:])
     }
 
-    func newestAccessRecords() async throws(S3Error) -> AccessRecords {
+    private func newestAccessRecords() async throws(S3Error) -> AccessRecords {
         try await engine.awaitNewest()
         return engine.accessRecords
     }

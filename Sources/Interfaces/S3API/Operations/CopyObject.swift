@@ -21,26 +21,18 @@ extension S3Operations {
         let source = try CopySource(header: request.headers.first(name: "x-amz-copy-source") ?? "")
         let options = try CopyOptions(request.headers)
         let conditions = try request.facts.writeConditions()
-        var protection = try protection(of: request)
+        let asked = try self.protection(of: request)
 
-        let (info, reader) = try await openSource(source, request)
+        let (info, reader, reading) = try await openSource(source, request)
         try Self.checkSource(info, request)
-        if options.keepsTags, !info.attributes.tags.isEmpty {
-            try await checkTagsMayBeCopied(from: source, info, by: request)
-        }
+        let copiesTags = options.keepsTags && !info.attributes.tags.isEmpty
+        if copiesTags { try await checkTagsMayBeCopied(from: source, info, by: request) }
         var attributes = options.attributes(of: info)
         // The source's list does not come along.
         attributes.accessControlList = try accessControlList(of: request)
         let isSameKey = source.bucket == request.bucket && source.key == key.bytes
         let isItself = isSameKey && source.versionID == nil
-        // Whoever edits an object's metadata, or brings an old version back, does not mean to decrypt it.
-        if isSameKey, case nil = protection?.encryption, let old = info.protection?.encryption, old.kind != .customer {
-            var same = EncryptionRequest(old.kind, keyID: old.keyID)
-            (same.context, same.usesBucketKey) = (old.context, old.usesBucketKey)
-            protection = ProtectionRequest(
-                lock: protection?.lock ?? ObjectLock(), encryption: same, originalMilliseconds: protection?.originalMilliseconds
-            )
-        }
+        var protection = isSameKey ? Self.keepingEncryption(of: info, asked) : asked
         // With encryption on either side the bytes are written anew, so the copy does change something.
         if isItself, protection == nil, !info.isEncrypted {
             guard options.changes(info) else { throw Self.illegalSelfCopy }
@@ -59,19 +51,33 @@ extension S3Operations {
         }
         // Encrypting or moving an object in place must not bring its old bytes back over a newer write.
         let isGuarded = isItself && conditions.isEmpty && (protection != nil || info.isEncrypted || changesStore(info, options))
-        var facts = request.facts
-        if isGuarded { facts.ifMatch = [info.etag.quoted] }
-        let description = try PutDescription(facts, protection: protection) { attributes }
-        let cipher = try await objects.newCipher(protection?.encryption)
+        var cipher = try await objects.newCipher(protection?.encryption)
         let content = try await copyContent(of: info, reader, options, cipher: cipher, request)
-        let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
-        var result: PutObjectResult
-        do throws(S3Error) { result = try await engine.write(put, for: request.facts) } catch {
+        let written: (change: PutObject, reply: PutObjectResult)
+        do throws(S3Error) {
+            written = try await writeCopy(content.body, of: info, readBy: reading, request) {
+                request, isRepeated async throws(S3Error) -> PutObject in
+                if isRepeated {
+                    if copiesTags { try await checkTagsMayBeCopied(from: source, info, by: request) }
+                    attributes.accessControlList = try accessControlList(of: request)
+                    protection = try self.protection(of: request)
+                    if isSameKey { protection = Self.keepingEncryption(of: info, protection) }
+                    if case .inline = content.body { cipher = try await objects.newCipher(protection?.encryption) }
+                    // The bucket has begun to encrypt while the body was being stored.
+                    if cipher == nil, protection?.encryption != nil { throw S3Error.accessChanged }
+                }
+                var facts = request.facts
+                if isGuarded { facts.ifMatch = [info.etag.quoted] }
+                let description = try PutDescription(facts, protection: protection) { attributes }
+                return description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
+            }
+        } catch {
             throw isGuarded && error.code == "PreconditionFailed" ? S3Error.operationAborted : error
         }
+        var result = written.reply
         result.checksum = content.checksum
         var response = Self.answer(result, source: info)
-        describe(result, of: put, request, in: &response.headers)
+        describe(result, of: written.change, request, in: &response.headers)
         return response
     }
 
@@ -91,6 +97,15 @@ extension S3Operations {
         .invalidRequest(
             "This copy request is illegal because it is trying to copy an object to itself without changing the object's "
                 + "metadata, storage class, website redirect location or encryption attributes.")
+    }
+
+    /// Whoever edits an object's metadata, or brings an old version back, does not mean to decrypt it.
+    private static func keepingEncryption(of info: ObjectInfo, _ asked: ProtectionRequest?) -> ProtectionRequest? {
+        guard case nil = asked?.encryption, let old = info.protection?.encryption, old.kind != .customer else { return asked }
+        var same = EncryptionRequest(old.kind, keyID: old.keyID)
+        (same.context, same.usesBucketKey) = (old.context, old.usesBucketKey)
+        return ProtectionRequest(
+            lock: asked?.lock ?? ObjectLock(), encryption: same, originalMilliseconds: asked?.originalMilliseconds)
     }
 
     private func changesStore(_ info: ObjectInfo, _ options: CopyOptions) -> Bool {

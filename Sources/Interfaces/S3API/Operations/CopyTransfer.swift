@@ -9,12 +9,12 @@ import SharedOperations
 
 /// What CopyObject and UploadPartCopy have in common: the source, its conditions, and the way of its bytes.
 extension S3Operations {
-    /// The version that `x-amz-copy-source` names, with its bytes.
+    /// The version that `x-amz-copy-source` names, with its bytes and the admitted request that reads it.
     ///
     /// - Throws: `NoSuchBucket`, `NoSuchKey`, `NoSuchVersion`, `AccessDenied` about the source; `InvalidRequest` for a delete marker.
     func openSource(
         _ source: CopySource, _ request: S3Request
-    ) async throws(S3Error) -> (ObjectInfo, Plaintext) {
+    ) async throws(S3Error) -> (ObjectInfo, Plaintext, ClientRequest) {
         let reading = try await self.reading(source, of: request)
         let bucket = try reading.bucketReference()
         let found: (info: ObjectInfo, body: Engine.BodyReader)
@@ -29,10 +29,57 @@ extension S3Operations {
             }
             throw access.hidingMissingKeys(S3Error(error, bucket: source.bucket, key: source.key), from: reading)
         }
+        // The lookup may have waited, and has only checked the bucket's documents.
+        if reading.right?.grounds?.hold(in: engine.accessRecords) == false { throw .accessChanged }
         try access.check(found.info, for: reading)
         try found.info.requireBytes()
-        return try await objects.decrypting(
+        let (info, bytes) = try await objects.decrypting(
             found, customerKey: try customerKey(request, prefix: EncryptionHeaders.sourcePrefix))
+        return (info, bytes, reading)
+    }
+
+    /// Makes a copy's write, which also rests on the right to its source. If either right changes meanwhile, both are decided again,
+    /// and the write is repeated with the same bytes.
+    func writeCopy<Change: WriteRequest>(
+        _ body: VersionBody, of source: ObjectInfo, readBy reading: ClientRequest, _ request: S3Request,
+        _ make: (S3Request, _ isRepeated: Bool) async throws(S3Error) -> Change
+    ) async throws(S3Error) -> (change: Change, reply: Change.Reply) {
+        var (first, isRepeated) = (request.facts, false)
+        first.write = .strong
+        return try await objects.write(naming: body, first) { admitted async throws(S3Error) -> Change in
+            defer { isRepeated = true }
+            var (facts, right) = (admitted, reading.right)
+            let hasGrounds = engine.canStore(.accessScopes)
+            if isRepeated || right?.dependsOnObject == true || !hasGrounds && reading.isDecidedByPolicies {
+                right = try await newestRight(to: source, of: reading)
+            }
+            if hasGrounds {
+                facts.right?.add(AccessGrounds(documents: right?.documents, of: reading.bucket))
+                if let grounds = right?.grounds { facts.right?.add(grounds) }
+            }
+            return try await make(request.with(facts), isRepeated)
+        }
+    }
+
+    /// A version that has been replaced or deleted since it was opened is judged as it was then.
+    private func newestRight(to opened: ObjectInfo, of earlier: ClientRequest) async throws(S3Error) -> BucketRight {
+        let right = try await access.right(of: earlier)
+        // Another account may have taken the bucket's name.
+        guard right.bucketOwner.canonicalID == earlier.bucketOwner.canonicalID else { throw .accessDenied() }
+        guard right.dependsOnObject else { return right }
+        var (reading, info) = (earlier, opened)
+        reading.admit(right)
+        let target = GetObject(
+            bucket: BucketReference(name: reading.bucket, requiredOwner: nil), key: try reading.objectKey(),
+            versionID: opened.bucketVersioning == .unversioned ? nil : opened.versionID, read: .linearizable)
+        do throws(EngineError) {
+            let newest = try await engine.headObject(target)
+            if newest.etag == opened.etag { info = newest }
+        } catch {
+            guard [.noSuchKey, .noSuchVersion, .deleteMarker].contains(error.code) else { throw S3Error(error, for: reading) }
+        }
+        try access.check(info, for: reading)
+        return right
     }
 
     /// - Throws: `PreconditionFailed`, naming the header of the condition that does not hold.

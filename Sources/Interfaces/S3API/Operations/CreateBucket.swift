@@ -10,8 +10,9 @@ import TextFormats
 extension S3Operations {
     /// CreateBucket. Creating again what one owns is `BucketAlreadyOwnedByYou`, except in us-east-1, where S3 answers 200.
     package func createBucket(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        var request = request
         try BucketName.validate(new: request.bucket)
-        let documents = try await documentsOfNewBucket(request)
+        let documents = try await documentsOfNewBucket(&request)
         let (constraint, tags) = try await requestedConfiguration(request)
         let location = try self.location(constraint: constraint)
         var tagging = request

@@ -21,7 +21,7 @@ extension S3Operations {
         let cipher = try await objects.cipher(
             for: started.protection?.encryption, customerKey: try readingKey(request), isUpload: true)
 
-        let (info, reader) = try await openSource(source, request)
+        let (info, reader, reading) = try await openSource(source, request)
         try Self.checkSourceConditions(info, request)
         let range = try wantedRange?.resolved(size: info.size) ?? 0..<info.size
         let byteCount = range.upperBound - range.lowerBound
@@ -34,12 +34,15 @@ extension S3Operations {
             range, from: reader, digests.hasher, request, cipher: cipher, storageClass: started.storageClass, part: number)
         let md5 = hasher.etag ?? info.etag
         let checksum = digests.carriedChecksum ?? hasher.objectChecksum
-        let part = PutPart(
-            upload: upload, number: number, body: body.sealingInline(with: cipher, part: number),
-            etag: cipher?.etag(for: md5) ?? md5,
-            checksum: isDefault ? nil : checksum,
-            crc64: isDefault ? checksum?.crc : nil)
-        try await engine.write(part, for: request.facts)
+        let sealed = body.sealingInline(with: cipher, part: number)
+        let (part, _) = try await writeCopy(body, of: info, readBy: reading, request) {
+            request, isRepeated async throws(S3Error) -> PutPart in
+            let upload = try request.facts.uploadReference()
+            if isRepeated { _ = try await objects.startedUpload(upload, request.facts) }
+            return PutPart(
+                upload: upload, number: number, body: sealed, etag: cipher?.etag(for: md5) ?? md5,
+                checksum: isDefault ? nil : checksum, crc64: isDefault ? checksum?.crc : nil)
+        }
         var response = Self.answer(part, of: started, modifiedMilliseconds: await lastModified(of: part, request), source: info)
         response.headers.add(cipher?.encryption, answering: request.headers)
         return response

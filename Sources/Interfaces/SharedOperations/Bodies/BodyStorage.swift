@@ -124,10 +124,10 @@ extension ObjectOperations {
 
     /// Makes the write that names the content. If users or policies change meanwhile, the request is decided again, and the write
     /// is repeated with the same content.
-    func write<Change: WriteRequest>(
-        naming content: ReceivedContent, _ request: ClientRequest, _ make: (ClientRequest) async throws(S3Error) -> Change
+    package func write<Change: WriteRequest>(
+        naming content: VersionBody, _ request: ClientRequest, _ make: (ClientRequest) async throws(S3Error) -> Change
     ) async throws(S3Error) -> (change: Change, reply: Change.Reply) {
-        guard case .stored(let stored) = content.body else {
+        guard case .stored(let stored) = content else {
             return try await access.repeating(request) {
                 request async throws(S3Error) -> (change: Change, reply: Change.Reply) in
                 let change = try await make(request)

@@ -9,6 +9,12 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> Bool {
         if accessFingerprints.count > Self.fingerprintCountMax { accessFingerprints = [:] }
         for record in grounds.lists.joined() {
+            if record.key.utf8.starts(with: AccessGrounds.bucketPrefix.utf8) {
+                let name = String(decoding: record.key.utf8.dropFirst(AccessGrounds.bucketPrefix.utf8.count), as: UTF8.self)
+                let bucket = try writer.read(KeySchema.bucket(name), in: KeySchema.buckets, BucketRecord.decode)
+                guard record.fingerprint == bucket?.record.documents?.index ?? 0 else { return false }
+                continue
+            }
             // By bytes, as in the store: strings with different bytes can be equal.
             let key = KeySchema.access(record.key)
             if accessFingerprints[key] == nil {
