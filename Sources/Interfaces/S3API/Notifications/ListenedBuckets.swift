@@ -44,19 +44,21 @@ final class ListenedBuckets: Sendable {
     private struct State: Sendable {
         var copies: [BucketID: BucketCopy] = [:]
         var positions: [ObjectIdentifier: CommitPosition] = [:]
-        var deleted: Set<BucketID> = []
+        var deleted: [BucketID: CommitPosition] = [:]
         /// The same, in the order in which they were noticed.
         var deletions: ArraySlice<(id: BucketID, position: CommitPosition)> = []
 
         mutating func noteDeletion(of id: BucketID, by position: CommitPosition) {
-            if copies[id] != nil, deleted.insert(id).inserted { deletions.append((id, position)) }
+            guard copies[id] != nil, deleted[id] == nil else { return }
+            deleted[id] = position
+            deletions.append((id, position))
         }
 
         mutating func prune() {
             guard !deletions.isEmpty, let slowest = positions.values.min() else { return }
             while let first = deletions.first, first.position <= slowest {
                 copies[first.id] = nil
-                deleted.remove(first.id)
+                deleted[first.id] = nil
                 deletions.removeFirst()
             }
         }
@@ -72,11 +74,17 @@ final class ListenedBuckets: Sendable {
 
     init(_ scope: Scope, copies: BucketCopies) { (self.scope, self.copies) = (scope, copies) }
 
-    subscript(id: BucketID) -> BucketCopy? { state.withLock { $0.copies[id] } }
+    /// - Parameter begin: from `lookUpAll`. A bucket that was gone by then may have had newer rules than an earlier listener saw.
+    subscript(id: BucketID, since begin: CommitPosition) -> BucketCopy? {
+        state.withLock { state -> BucketCopy? in
+            if let deletion = state.deleted[id], deletion <= begin { return nil }
+            return state.copies[id]
+        }
+    }
 
     /// For a listener that begins. It also finds deletions that only listeners who have left would have read.
-    /// - Returns: the id of the scope's one bucket.
-    func lookUpAll(_ engine: some ObjectEngine) async throws(EngineError) -> BucketID? {
+    /// - Returns: the id of the scope's one bucket, and where the feed ends afterwards.
+    func lookUpAll(_ engine: some ObjectEngine) async throws(EngineError) -> (BucketID?, CommitPosition) {
         await listing.lock()
         defer { listing.unlock() }
         if Task.isCancelled { throw EngineError(.unavailable, "the client has left") }
@@ -95,7 +103,7 @@ final class ListenedBuckets: Sendable {
         }
         let end = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0)).end
         for id in gone { state.withLock { $0.noteDeletion(of: id, by: end) } }
-        return only
+        return (only, end)
     }
 
     /// Takes note of the bucket as this node has it now. - Returns: nil if it is gone, or outside the scope.
@@ -120,7 +128,9 @@ final class ListenedBuckets: Sendable {
         }
     }
 
-    private func isCurrent(_ info: BucketInfo) -> Bool { self[info.id].map { $0.version == info.documents } ?? false }
+    private func isCurrent(_ info: BucketInfo) -> Bool {
+        state.withLock { $0.copies[info.id] }.map { $0.version == info.documents } ?? false
+    }
 
     private func keep(_ info: BucketInfo, _ engine: some ObjectEngine) async throws(EngineError) {
         var documents = BucketDocuments()

@@ -17,6 +17,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     private let reader: ListenedBuckets.Reader
     /// Of the one bucket that it listens to, until the feed says that it is deleted.
     private var bucketID: BucketID?
+    private var begin = CommitPosition(index: 0, offset: 0)
     // What the last decision rests on.
     private var accessVersions: AccessVersions?
     private var bucket: BucketInfo?
@@ -32,7 +33,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
         (self.request, self.access, self.clock, self.reader) = (request.facts, access, clock, reader)
         endSeconds = request.query.presignedEndSeconds
         try await decide()
-        bucketID = try await request.answering { () async throws(EngineError) in
+        (bucketID, begin) = try await request.answering { () async throws(EngineError) in
             try await reader.buckets.lookUpAll(access.engine)
         }
     }
@@ -67,7 +68,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
         for change in changes {
             let id = change.record.bucketID
             if change.record.kind == .bucketDeleted, id == bucketID { bucketID = nil }
-            guard let kept = reader.buckets[id] else { continue }
+            guard let kept = reader.buckets[id, since: begin] else { continue }
             let info = kept.info(name: change.record.bucket)
             if verdicts[id] == nil {
                 let rules = try await access.rules(of: info, orOf: kept)
