@@ -2,6 +2,7 @@ import BodyIdentity
 package import BodyReplication
 package import Engines
 package import FileAccess
+import KeyValueStore
 package import MetadataState
 package import NIOCore
 package import NIOPosix
