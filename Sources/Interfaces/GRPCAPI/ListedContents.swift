@@ -22,8 +22,10 @@ extension MetadataService {
         var request = listing
         (request.operation, request.key, request.options) = (.getObject, key, [:])
         request.versionText = info.isLatest ? nil : info.versionID.text
-        if request.isCostlyToDecide { await Task.yield() }
-        guard try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request) else { return nil }
+        let decide = { @Sendable [access, request] () throws(S3Error) -> Bool in
+            try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request)
+        }
+        guard request.isCostlyToDecide ? try await access.deciding(for: request, decide) : try decide() else { return nil }
         let cipher: ObjectCipher?
         do throws(S3Error) { cipher = try await objects.cipher(for: info.protection?.encryption, customerKey: nil) } catch {
             // An object whose key is the customer's, or is gone, must not end the stream at every attempt.

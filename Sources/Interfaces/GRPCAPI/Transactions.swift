@@ -41,12 +41,22 @@ extension MetadataService {
         }
         var steps: [Step] = []
         steps.reserveCapacity(message.operations.count)
+        var ahead: ArraySlice<Step?> = []
         for (index, operation) in message.operations.enumerated() {
             place = index
             // Many decisions take long, and other requests wait.
             if index % 50 == 49 { await caller.context.peer.makeWay() }
+            if ahead.isEmpty, let previous = steps.last?.request, previous.isDecidedByPolicies,
+                index >= 16 || previous.isCostlyToDecide
+            {
+                ahead = try await admittedSteps(message.operations[index...].prefix(50), by: caller, after: previous)[...]
+            }
+            if case let step?? = ahead.popFirst() {
+                steps.append(step)
+                continue
+            }
             var step = try Step(operation, by: caller)
-            if let right = try await rightAtHand(of: step.request, after: steps.last?.request) {
+            if let right = access.rightAtHand(of: step.request) {
                 step.request.admit(right)
             } else {
                 step.request = try await access.admitted(step.request)
@@ -69,12 +79,20 @@ extension MetadataService {
         ) { steps throws(S3Error) in try await commit(steps, contents, from: caller.context.peer, &place) }
     }
 
-    /// A thousand decisions by large policies take seconds, which no event loop can spare.
-    private func rightAtHand(of request: ClientRequest, after previous: ClientRequest?) async throws(S3Error) -> BucketRight? {
-        guard let previous, previous.isCostlyToDecide else { return access.rightAtHand(of: request) }
+    /// A thousand decisions by policies can take seconds, which no event loop can spare.
+    /// - Returns: nil for each operation that is malformed, or whose right is not at hand.
+    private func admittedSteps(
+        _ operations: ArraySlice<RPCOperation>, by caller: Caller, after previous: ClientRequest
+    ) async throws(S3Error) -> [Step?] {
         if Task.isCancelled { throw .clientLeft }
-        return try await access.deciding(for: previous) { [access] () throws(S3Error) -> BucketRight? in
-            access.rightAtHand(of: request)
+        return try await access.deciding(for: previous) { [access] () throws(S3Error) -> [Step?] in
+            operations.map { (operation: RPCOperation) -> Step? in
+                guard var step = try? Step(operation, by: caller), let right = access.rightAtHand(of: step.request) else {
+                    return nil
+                }
+                step.request.admit(right)
+                return step
+            }
         }
     }
 

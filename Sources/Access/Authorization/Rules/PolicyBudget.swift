@@ -6,8 +6,8 @@ import Synchronization
 package final class PolicyBudget: Sendable {
     /// So much text is compiled for a request at once, even if its account has exhausted the budget.
     static let freeByteCount = 2 << 10
-    /// A request that evaluates more text can take milliseconds for that.
-    static let costlyByteCount = 16 << 10
+    /// Matching takes time in proportion to the policies' length times the resource's. This is 16 KiB for a short key.
+    static let costlyProduct = 128 * (16 << 10)
     /// Compiling may take a quarter of the time, and one second at a stretch.
     private static let timeFactor = 4
     private static let debtMax = Duration.seconds(4)
@@ -96,6 +96,7 @@ extension ClientRequest {
     /// Whether its policies are so large that other requests should run between two decisions.
     package var isCostlyToDecide: Bool {
         let own: Int = identity.recorded?.policyByteCount ?? 0
-        return own + (right?.held?.rules.policy?.byteCount ?? 0) > PolicyBudget.costlyByteCount
+        let ofBucket: Int = right?.held?.rules.policy?.byteCount ?? 0
+        return (own + ofBucket) * (128 + key.count) > PolicyBudget.costlyProduct
     }
 }
