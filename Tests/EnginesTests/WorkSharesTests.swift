@@ -30,16 +30,17 @@ struct WorkSharesTests {
         #expect(expired == [1, 2] && started == [3] && shares.waitingCount == 0 && shares.refusedCount == 2)
     }
 
-    @Test("Only a backlog beside neighbours rests, and not for as long as an election took")
+    @Test("Only a slow backlog beside neighbours rests, and not for as long as an election took")
     func rests() {
         var shares = Shares(capacityMicroseconds: 40_000)
         let large = claim("a", 10_000).besideNeighbours
         _ = shares.enter(0, large, deadline: .max)
-        #expect(shares.restMilliseconds(after: large, took: 20) == 0)
+        #expect(shares.restMilliseconds(after: large, took: 45) == 0)
         _ = shares.enter(1, large, deadline: .max)
-        #expect(shares.restMilliseconds(after: large, took: 20) == 60)
-        #expect(shares.restMilliseconds(after: large, took: 5000) == 160)
-        #expect(shares.restMilliseconds(after: claim("a", 10_000), took: 20) == 0)
+        #expect(shares.restMilliseconds(after: large, took: 25) == 0)
+        #expect(shares.restMilliseconds(after: large, took: 45) == 60)
+        #expect(shares.restMilliseconds(after: large, took: 5000) == 625)
+        #expect(shares.restMilliseconds(after: claim("a", 10_000), took: 45) == 0)
     }
 
     @Test("The callers of an account take turns")

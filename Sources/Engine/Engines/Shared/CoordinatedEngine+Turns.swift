@@ -82,5 +82,5 @@ extension MetadataOperation.Payload {
         }
     }
 
-    fileprivate var onlyReads: Bool { changes.allSatisfy { $0.opType == .readObject || $0.opType == .checkObject } }
+    var onlyReads: Bool { changes.allSatisfy { $0.opType == .readObject || $0.opType == .checkObject } }
 }

@@ -26,7 +26,9 @@ struct WorkEstimate {
             cost = cost + ReadObject(bucket: read.bucket, key: read.key, withBody: false).change.cost
         }
         let declared: Int = (cost.readCount + cost.writeCount + cost.stepCount) / 2 + cost.byteCount / (16 << 10)
-        let carried: Int = (payload.approximateByteCount + byteCount(of: reads, in: payload)) / Self.bytesPerMicrosecond
+        // Results that go through the log are also stored for retries, by the node's session and by the request id.
+        let results: Int = reads.isEmpty ? 0 : (payload.onlyReads ? 1 : 3) * byteCount(of: reads, in: payload)
+        let carried: Int = (payload.approximateByteCount + results) / Self.bytesPerMicrosecond
         guard case .change(let change) = payload else { return declared + carried }
         return microseconds(of: change, declared: declared) + carried
     }
@@ -59,7 +61,6 @@ struct WorkEstimate {
     }
 
     private func byteCount(of reads: [ReadObject], in payload: MetadataOperation.Payload) -> Int {
-        if reads.isEmpty { return 0 }
         guard reads.count <= Self.lookupCountMax else { return ReadResult.byteCountMax }
         // A transaction may read what it has just put.
         let ownByteCount = payload.changes.reduce(0) { max($0, $1.inlineByteCount) }

@@ -45,6 +45,8 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
         func hasRoom(for claim: Claim, share: Int) -> Bool { microseconds == 0 || microseconds + claim.microseconds <= share }
     }
 
+    private static var quickMilliseconds: UInt64 { 25 }
+
     private let capacity: Int
     /// Those with work in flight. Nothing waits in any other.
     private var accounts: [String: Account] = [:]
@@ -81,10 +83,13 @@ package struct WorkShares<Waiter: Sendable>: Sendable {
     }
 
     /// How long finished work keeps its room before it must `leave`. Each node sends the log one piece at a time, however large,
-    /// so only a pause lets others find the log empty. It is bounded because the time may have been spent in an election.
+    /// so only a pause lets others find the log empty. Work that was quick delayed nobody, and needs none. The pause is bounded
+    /// because the time may have been spent in an election, or on the way to a distant site.
     package func restMilliseconds(after claim: Claim, took milliseconds: UInt64) -> UInt64 {
-        guard claim.rests, accounts[claim.account]?.turns.isEmpty == false else { return 0 }
-        return min(3 * milliseconds, UInt64(claim.microseconds / 250))
+        guard claim.rests, milliseconds > Self.quickMilliseconds, accounts[claim.account]?.turns.isEmpty == false else {
+            return 0
+        }
+        return min(3 * (milliseconds - Self.quickMilliseconds), UInt64(claim.microseconds / 64), 1000)
     }
 
     /// Removes and returns the waiters whose deadline has passed.
