@@ -33,7 +33,7 @@ extension TagSet {
     /// - Throws: `InvalidArgument` for text that is not encoded so or names a key twice, `InvalidTag` for tags that cannot be.
     package init(header: String) throws(S3Error) {
         var tags: [ResourceTag] = []
-        for item in header.utf8.split(separator: UInt8(ascii: "&")) {
+        for item in Array(header.utf8).split(separator: UInt8(ascii: "&")) {
             let separator = item.firstIndex(of: UInt8(ascii: "=")) ?? item.endIndex
             let key = try Self.decoded(item[..<separator], header)
             let value = try Self.decoded(item[separator...].dropFirst(), header)
@@ -44,7 +44,7 @@ extension TagSet {
         try self.init(ofNewObject: tags, text: header)
     }
 
-    private static func decoded(_ text: Substring.UTF8View, _ header: String) throws(S3Error) -> String {
+    private static func decoded(_ text: ArraySlice<UInt8>, _ header: String) throws(S3Error) -> String {
         let bytes = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         let decoded: [UInt8]
         do throws(S3Error) { decoded = try S3Target.percentDecoded(bytes[...]) } catch { throw malformed(header) }
