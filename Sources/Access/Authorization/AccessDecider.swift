@@ -181,6 +181,17 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         try await workers[(request.identity.isAnonymous ? request.bucketOwner : request.identity.owner).canonicalID].run(work)
     }
 
+    /// Like `deciding`, for a call that also waits between its many decisions. While it waits, the worker is free.
+    package func onWorker<Value, Failure: Error>(
+        of account: String, _ work: () async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
+        try await withTaskExecutorPreference(workers[account]) { () async throws(Failure) -> Value in
+            // The task moves when it suspends.
+            await Task.yield()
+            return try await work()
+        }
+    }
+
     /// Decides an admitted listing for further prefixes. - Throws: `AccessDenied`.
     package func check(prefixes: ArraySlice<String>, for request: ClientRequest) async throws(S3Error) {
         guard !prefixes.isEmpty, let right = request.right, request.isDecidedByPolicies else { return }

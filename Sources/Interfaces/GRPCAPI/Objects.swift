@@ -169,8 +169,11 @@ extension MetadataService {
             call: UnaryCall(request: { caller throws(S3Error) in
                 ClientRequest(.listObjectsV2, by: caller, bucket: message.bucket, prefix: message.prefix)
             }) { request throws(S3Error) in
-                var count = try await objects.renamePrefix(
-                    Array(message.prefix.utf8), to: Array(message.newPrefix.utf8), isExclusive: message.ifAbsent, request)
+                var count = try await access.onWorker(of: request.identity.owner.canonicalID) {
+                    () async throws(S3Error) -> Int in
+                    try await objects.renamePrefix(
+                        Array(message.prefix.utf8), to: Array(message.newPrefix.utf8), isExclusive: message.ifAbsent, request)
+                }
                 // A duplicate finds nothing left to rename, and so never reaches the log.
                 if count == 0 { count = try await recordedReplies(to: request.attempt)?.count ?? 0 }
                 return .with {

@@ -11,25 +11,30 @@ import SwiftProtobuf
 extension MetadataService {
     func commit(_ message: RPCCommitRequest, _ context: GRPCContext) -> GRPCReply<RPCCommitResponse> {
         .later { [self] in
-            // Of the operation that is looked at.
-            var place: Int?
-            do throws(S3Error) {
-                // For the gate, eight operations weigh as much as one more request.
-                let count = UInt64(message.operations.count)
-                let made: Committed = try await once(
-                    message, context, byteCount: count << 13, work: count < 8 ? .write : nil,
-                    replay: { (steps: [], replies: $0) }
-                ) {
-                    caller throws(S3Error) in
-                    try await commit(message, by: caller, &place)
-                }
-                place = nil
-                let turn = await turnToAnswer(made.replies, context)
-                defer { turn?.end() }
-                do throws(S3Error) { return try await response(to: message, made, context) } catch { throw error.afterWriting }
-            } catch {
-                throw GRPCStatus(error, operation: place)
+            guard message.operations.count > 16 else { return try await answer(to: message, context) }
+            return try await access.onWorker(of: account(of: context) ?? "") { try await answer(to: message, context) }
+        }
+    }
+
+    private func answer(to message: RPCCommitRequest, _ context: GRPCContext) async throws -> RPCCommitResponse {
+        // Of the operation that is looked at.
+        var place: Int?
+        do throws(S3Error) {
+            // For the gate, eight operations weigh as much as one more request.
+            let count = UInt64(message.operations.count)
+            let made: Committed = try await once(
+                message, context, byteCount: count << 13, work: count < 8 ? .write : nil,
+                replay: { (steps: [], replies: $0) }
+            ) {
+                caller throws(S3Error) in
+                try await commit(message, by: caller, &place)
             }
+            place = nil
+            let turn = await turnToAnswer(made.replies, context)
+            defer { turn?.end() }
+            do throws(S3Error) { return try await response(to: message, made, context) } catch { throw error.afterWriting }
+        } catch {
+            throw GRPCStatus(error, operation: place)
         }
     }
 
@@ -41,19 +46,11 @@ extension MetadataService {
         }
         var steps: [Step] = []
         steps.reserveCapacity(message.operations.count)
-        var ahead: ArraySlice<Step?> = []
         for (index, operation) in message.operations.enumerated() {
             place = index
-            // Many decisions take long, and other requests wait.
-            if index % 50 == 49 { await caller.context.peer.makeWay() }
-            if ahead.isEmpty, let previous = steps.last?.request, previous.isDecidedByPolicies,
-                index >= 16 || previous.isCostlyToDecide
-            {
-                ahead = try await admittedSteps(message.operations[index...].prefix(50), by: caller, after: previous)[...]
-            }
-            if case let step?? = ahead.popFirst() {
-                steps.append(step)
-                continue
+            if steps.last?.request.isCostlyToDecide == true {
+                if Task.isCancelled { throw .clientLeft }
+                await caller.context.peer.makeWay()
             }
             var step = try Step(operation, by: caller)
             if let right = access.rightAtHand(of: step.request) {
@@ -79,23 +76,6 @@ extension MetadataService {
         ) { steps throws(S3Error) in try await commit(steps, contents, from: caller.context.peer, &place) }
     }
 
-    /// A thousand decisions by policies can take seconds, which no event loop can spare.
-    /// - Returns: nil for each operation that is malformed, or whose right is not at hand.
-    private func admittedSteps(
-        _ operations: ArraySlice<RPCOperation>, by caller: Caller, after previous: ClientRequest
-    ) async throws(S3Error) -> [Step?] {
-        if Task.isCancelled { throw .clientLeft }
-        return try await access.deciding(for: previous) { [access] () throws(S3Error) -> [Step?] in
-            operations.map { (operation: RPCOperation) -> Step? in
-                guard var step = try? Step(operation, by: caller), let right = access.rightAtHand(of: step.request) else {
-                    return nil
-                }
-                step.request.admit(right)
-                return step
-            }
-        }
-    }
-
     private func commit(
         _ steps: [Step], _ contents: [PutContent], from peer: GRPCPeer, _ place: inout Int?
     ) async throws(S3Error) -> Committed {
@@ -106,7 +86,7 @@ extension MetadataService {
         var written = Set<ObjectName>(minimumCapacity: steps.count)
         for (index, step) in steps.enumerated() {
             place = index
-            if index % 50 == 49 || step.request.isCostlyToDecide { await peer.makeWay() }
+            if step.request.isCostlyToDecide { await peer.makeWay() }
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
             let looking = try await looking(for: step)
             if looking.request.right?.dependsOnObject == true {

@@ -23,9 +23,8 @@ extension ObjectOperations {
         renaming.operation = .renameObject
         var bucket = try renaming.bucketReference()
         var changes: [MetadataChange] = []
-        for (place, object) in objects.enumerated() {
-            // Many decisions take long, and other requests wait.
-            if place % 50 == 49 || request.isCostlyToDecide { await Task.yield() }
+        for object in objects {
+            if Task.isCancelled { throw .clientLeft }
             let destination = newPrefix + object.key.bytes.dropFirst(prefix.count)
             guard !destination.starts(with: prefix) else {
                 throw .invalidRequest("The new keys must not begin with the prefix being renamed.")

@@ -2,10 +2,15 @@ import Dispatch
 import Synchronization
 
 /// Does one account's costly work in order and away from the event loops, so that the account waits only for itself.
-final class AccountWorker: Sendable {
+final class AccountWorker: TaskExecutor {
     /// For work that also suspends.
     let turn = AsyncLock()
     private let queue = DispatchQueue(label: "account")
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        queue.async { unsafe job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
 
     func run<Value: Sendable, Failure: Error>(_ work: @escaping @Sendable () throws(Failure) -> Value) async throws(Failure)
         -> Value
