@@ -130,15 +130,26 @@ def test_a_listener_ends_with_its_presigned_url(server, bucket):
     assert list(Listener(server, bucket, target=f"{url.path}?{url.query}").events()) == []
 
 
-def test_a_listener_hears_of_more_buckets_than_it_remembers(own_server):
+def test_listeners_hear_of_deletions_among_many_buckets_as_their_policies_allow(own_server):
     server = own_server.start()
-    names = [f"many-{number:04}" for number in range(1003)]
+    names = [f"many-{number:04}" for number in range(1080)]
     for name in names:
         assert raw(server, "PUT", f"/{name}").status == 200
-    events = Listener(server, "").events()
-    for name in names[998:] * 2:
-        assert raw(server, "PUT", f"/{name}/k").status == 200
-        assert next(events) == ("s3:ObjectCreated:Put", name, "k")
+    # These policies do not all fit into the memory for an account's copies.
+    last = names[1000:]
+    for name, action in zip(last, ["s3:ListenBucketNotification", "s3:GetBucketTagging"] * 40, strict=True):
+        text = policy({"Sid": "x" * 19_000, "Effect": "Deny", "Principal": "*", "Action": action, "Resource": f"arn:aws:s3:::{name}"})
+        assert raw(server, "PUT", f"/{name}?policy", body=text.encode()).status == 204
+    server.restart()  # Empties the cache of compiled policies.
+    keys = make_user(server, "all", {"Action": "s3:Listen*"})
+    streams = [Listener(server, "", keys=keys).events() for _ in range(3)]
+    for name in last:
+        assert raw(server, "DELETE", f"/{name}").status == 204
+    assert raw(server, "PUT", "/end").status == 200
+    for events in streams:
+        for name in last[1::2]:
+            assert next(events) == ("s3:BucketRemoved:*", name, "")
+        assert next(events) == ("s3:BucketCreated:*", "end", "")
 
 
 def test_a_listener_without_a_bucket_hears_of_those_of_its_account_that_it_may(own_server):

@@ -2,6 +2,8 @@
 
 import http.client
 import http.server
+import pathlib
+import re
 import ssl
 import subprocess
 import threading
@@ -11,7 +13,7 @@ import types
 import pytest
 import requests
 
-from support.clients import error_of, make_client
+from support.clients import error_of, make_client, raw
 from support.cluster import wait_until
 from support.receiver import ARN, Receiver, notify
 from support.server import Server, write_configuration
@@ -121,6 +123,48 @@ def test_a_200_is_a_delivery_whatever_its_body(tmp_path, answer):
         ended.set()
         hook.shutdown()
         hook.server_close()
+
+
+def test_large_rules_stay_out_of_memory_and_outlive_their_buckets(tmp_path, receiver):
+    def peak_bytes():
+        return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) << 10
+
+    def rule(name, prefix):
+        return (f"<QueueConfiguration><Id>{name}</Id><Queue>{ARN}</Queue><Event>s3:ObjectCreated:*</Event><Filter><S3Key>"
+                f"<FilterRule><Name>prefix</Name><Value>{prefix}</Value></FilterRule></S3Key></Filter></QueueConfiguration>")
+
+    def write_settings(webhooks):
+        return write_configuration(tmp_path / "node.yaml", "storage:\n  block_cache_bytes: 1048576\n" + webhooks)
+
+    names = [f"large-{number:04}" for number in range(1000)]
+    padding = "".join(rule(number, "x" * 1000) for number in range(50))
+    server = Server(tmp_path / "node", write_settings(receiver.configuration)).start()
+    try:
+        for name in names:
+            body = f"<NotificationConfiguration>{padding}{rule(name, 'k')}</NotificationConfiguration>".encode()
+            assert raw(server, "PUT", f"/{name}").status == 200
+            assert raw(server, "PUT", f"/{name}?notification", {"x-amz-skip-destination-validation": "true"}, body).status == 200
+        # The first restart empties the store's log, and the second shows what a node needs without the rules.
+        write_settings("")
+        server.restart()
+        server.restart()
+        baseline = peak_bytes()
+        doomed = names[::25]
+        for name in doomed:
+            assert raw(server, "PUT", f"/{name}/k").status == 200
+            assert raw(server, "DELETE", f"/{name}/k").status == 204
+        receiver.is_failing = True
+        write_settings(receiver.configuration)
+        server.restart()
+        wait_until(lambda: receiver.refused, 180, server.log_tail)
+        for name in doomed:
+            assert raw(server, "DELETE", f"/{name}").status == 204
+        receiver.is_failing = False
+        receiver.wait_for([("ObjectCreated:Put", "k")] * len(doomed), seconds=180)
+        assert [record["s3"]["configurationId"] for record in receiver.records] == doomed
+        assert peak_bytes() - baseline < len(names) * len(padding)
+    finally:
+        server.kill()
 
 
 def test_a_configuration_is_kept_checked_and_followed(notifying, receiver):
