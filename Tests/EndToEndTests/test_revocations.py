@@ -38,8 +38,11 @@ def code(call, *arguments, **parameters):
 @pytest.fixture(scope="module")
 def nodes(workspace):
     """The leader, and a follower whose messages take long to reach it."""
-    cluster = Cluster(workspace / "revocations", proxied=True)
-    users = [{"access_key": USERS[name][0], "secret_key": USERS[name][1], "canonical_id": name, "display_name": name} for name in ("alice", "bob")]
+    cluster = Cluster(workspace / "revocations", proxied=True, replication={"request_timeout_ms": 60_000})
+    users = [
+        {"access_key": USERS[name][0], "secret_key": USERS[name][1], "canonical_id": name, "display_name": name}
+        for name in ("alice", "bob")
+    ]
     add_s3_settings(cluster, f"  users: {json.dumps(users)}\n")
     key = workspace / "revocations.key"
     key.write_text("0123456789abcdef" * 4)
@@ -142,7 +145,8 @@ def block_account(server, user, *settings):
     account = make_client(server, user, "sts").get_caller_identity()["Account"]
     body = f"<PublicAccessBlockConfiguration>{''.join(f'<{each}>true</{each}>' for each in settings)}</PublicAccessBlockConfiguration>"
     endpoint = types.SimpleNamespace(address=("127.0.0.1", server.s3_port))
-    assert raw(endpoint, "PUT", "/v20180820/configuration/publicAccessBlock", {"x-amz-account-id": account}, body.encode(), user).status == 200
+    reply = raw(endpoint, "PUT", "/v20180820/configuration/publicAccessBlock", {"x-amz-account-id": account}, body.encode(), user)
+    assert reply.status == 201
 
 
 def public(bucket, key="*"):
@@ -164,10 +168,11 @@ def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
     def state():
         return root.list_objects_v2(Bucket=target)["KeyCount"], len(root.list_parts(**upload)["Parts"])
 
-    copies = [
-        lambda number: s3.copy_object(Bucket=target, Key=str(number), CopySource=f"{source}/a"),
-        lambda number: s3.upload_part_copy(**upload, PartNumber=number + 1, CopySource=f"{source}/a"),
-    ]
+    def copy_part(number):
+        time.sleep(number * 0.15 if number < 12 else 0)  # Spreads the calls over their several round trips.
+        s3.upload_part_copy(**upload, PartNumber=number + 1, CopySource=f"{source}/a")
+
+    copies = [lambda number: s3.copy_object(Bucket=target, Key=str(number), CopySource=f"{source}/a"), copy_part]
     with until_denied(*copies * 6), held_back(leader, far):
         if way == "policy":
             owner.delete_bucket_policy(Bucket=source)
@@ -175,6 +180,30 @@ def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
             block_account(leader, "alice", "RestrictPublicBuckets")
         acknowledged = state()
     assert state() == acknowledged
+
+
+@pytest.mark.parametrize("size", [1, 200_000])
+def test_copies_go_on_while_the_policy_of_their_source_changes(nodes, size):
+    leader, far = nodes
+    owner, s3, source, target = make_client(leader, "alice"), make_client(far), f"edited-{size}", f"kept-{size}"
+    owner.create_bucket(Bucket=source, ObjectOwnership="ObjectWriter")
+    owner.put_object(Bucket=source, Key="a", Body=b"x" * size, GrantRead=f"id={s3.list_buckets()['Owner']['ID']}")
+    s3.create_bucket(Bucket=target)
+    copied = []
+
+    def copy(number):
+        s3.copy_object(Bucket=target, Key=str(number), CopySource=f"{source}/a", ServerSideEncryption="AES256")
+        copied.append(str(number))
+
+    with until_denied(copy, copy, copy):
+        time.sleep(0.7)  # By then, a write is usually on its way.
+        with held_back(leader, far):
+            owner.put_bucket_policy(Bucket=source, Policy=public(source, "other"))
+            count = len(copied)
+        wait_until(lambda: len(copied) >= count + 3, 60, "more copies")
+        owner.put_object_acl(Bucket=source, Key="a", ACL="private")
+    root = make_client(leader)
+    assert {root.get_object(Bucket=target, Key=key)["Body"].read() for key in copied} == {b"x" * size}
 
 
 def test_nothing_becomes_public_after_the_account_has_blocked_that(nodes):
