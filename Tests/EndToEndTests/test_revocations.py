@@ -186,6 +186,7 @@ def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
 def test_copies_go_on_while_the_policy_of_their_source_changes(nodes, size):
     leader, far = nodes
     owner, s3, source, target = make_client(leader, "alice"), make_client(far), f"edited-{size}", f"kept-{size}"
+    block_account(leader, "alice", "IgnorePublicAcls")
     owner.create_bucket(Bucket=source, ObjectOwnership="ObjectWriter")
     owner.put_object(Bucket=source, Key="a", Body=b"x" * size, GrantRead=f"id={s3.list_buckets()['Owner']['ID']}")
     s3.create_bucket(Bucket=target)
