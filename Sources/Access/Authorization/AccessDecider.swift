@@ -24,7 +24,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     }
 
     /// - Returns: nil: it has to be waited for. `right(of:)` does that.
-    package func rightAtHand(of request: ClientRequest) -> BucketRight? {
+    package func rightAtHand(of request: ClientRequest, mayTakeLong: Bool = false) -> BucketRight? {
         if request.expectedOwner != nil { return nil }
         // A public access block must be the newest, and it is rare.
         if request.opensToOthers { return nil }
@@ -35,6 +35,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
         let held = bucket.documents.flatMap { documents[$0, engine.stateID]?.held }
         if bucket.documents != nil, held == nil { return nil }
+        if !mayTakeLong, request.isCostly(toDecideBy: held) { return nil }
         var version = request.identity.recorded?.version
         if let owner = blockingAccount(for: request, bucket, held) {
             let versions = engine.accessRecords.versions
@@ -43,6 +44,20 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             version = versions?[scope(of: request, including: owner)]
         }
         return right(of: request, to: bucket, by: held, access: version)
+    }
+
+    /// Like `rightAtHand`, but it also waits for a decision by large policies.
+    package func localRight(of request: ClientRequest) async -> BucketRight? {
+        if let right = rightAtHand(of: request) { return right }
+        guard !request.bucket.isEmpty, let bucket = engine.bucketAtHand(request.bucket),
+            request.isCostly(toDecideBy: bucket.documents.flatMap { documents[$0, engine.stateID]?.held })
+        else { return nil }
+        return await worker(for: request, to: bucket.owner).run { [self] in rightAtHand(of: request, mayTakeLong: true) }
+    }
+
+    /// Anonymous callers must not hold up the bucket's owner.
+    private func worker(for request: ClientRequest, to owner: Owner) -> AccountWorker {
+        workers[request.identity.isAnonymous ? "anonymous/\(owner.canonicalID)" : request.identity.owner.canonicalID]
     }
 
     /// The bucket's owner, if that is another account and its public access block, an access record too, could matter.
@@ -107,8 +122,13 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
         try Self.check(bucket.owner, expectedBy: request)
         if bucket.documents == nil, bucket.owner.canonicalID != request.identity.owner.canonicalID { throw .accessDenied() }
-        guard let right = right(of: try await renewed(request), to: bucket, by: compiled?.held) else { throw .accessDenied() }
-        return right
+        let (request, held) = (try await renewed(request), compiled?.held)
+        let decide = { @Sendable [self] () throws(S3Error) -> BucketRight in
+            guard let found = right(of: request, to: bucket, by: held) else { throw .accessDenied() }
+            return found
+        }
+        guard request.isCostly(toDecideBy: held) else { return try decide() }
+        return try await worker(for: request, to: bucket.owner).run(decide)
     }
 
     /// Decides what only the object can tell: by its owner, its access control list, its tags. Each operation that reads or
@@ -178,7 +198,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package func deciding<Value: Sendable>(
         for request: ClientRequest, _ work: @escaping @Sendable () throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
-        try await workers[(request.identity.isAnonymous ? request.bucketOwner : request.identity.owner).canonicalID].run(work)
+        try await worker(for: request, to: request.bucketOwner).run(work)
     }
 
     /// Like `deciding`, for a call that also waits between its many decisions. While it waits, the worker is free.
@@ -317,13 +337,17 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     /// The request with its right. Without a quorum, the right can only be found at hand.
     package func admitted(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
         var request = request
-        if let right = rightAtHand(of: request) { request.admit(right) } else { request.admit(try await right(of: request)) }
+        if let right = await localRight(of: request) {
+            request.admit(right)
+        } else {
+            request.admit(try await right(of: request))
+        }
         return request
     }
 
     /// For an operation that may take longer than the access records stay as they are.
     package func decide(_ request: ClientRequest) async throws(S3Error) -> BucketRight {
-        if let right = rightAtHand(of: request), right.access == nil { return right }
+        if let right = await localRight(of: request), right.access == nil { return right }
         return try await right(of: request)
     }
 

@@ -48,14 +48,11 @@ extension MetadataService {
         steps.reserveCapacity(message.operations.count)
         for (index, operation) in message.operations.enumerated() {
             place = index
-            if steps.last?.request.isCostlyToDecide == true {
-                if Task.isCancelled { throw .clientLeft }
-                await caller.context.peer.makeWay()
-            }
             var step = try Step(operation, by: caller)
             if let right = access.rightAtHand(of: step.request) {
                 step.request.admit(right)
             } else {
+                if Task.isCancelled { throw .clientLeft }
                 step.request = try await access.admitted(step.request)
             }
             steps.append(step)

@@ -187,7 +187,7 @@ extension ObjectOperations {
         // A write sees those before it, whatever reads ask for.
         part.read.consistency = .linearizable
         (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
-        var right = if let atHand = access.rightAtHand(of: part) { atHand } else { try await access.right(of: part) }
+        var right = if let atHand = await access.localRight(of: part) { atHand } else { try await access.right(of: part) }
         if request.right?.grounds != nil { right.access = nil }
         // A part that publishes the object also rests on the account's public access block.
         if let own = right.grounds {

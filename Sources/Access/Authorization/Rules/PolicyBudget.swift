@@ -93,10 +93,12 @@ extension S3Error {
 }
 
 extension ClientRequest {
-    /// Whether its policies are so large that other requests should run between two decisions.
-    package var isCostlyToDecide: Bool {
+    /// Whether its policies are so large that a decision should not run on an event loop.
+    package var isCostlyToDecide: Bool { isCostly(toDecideBy: right?.held) }
+
+    func isCostly(toDecideBy held: HeldRules?) -> Bool {
         let own: Int = identity.recorded?.policyByteCount ?? 0
-        let ofBucket: Int = right?.held?.rules.policy?.byteCount ?? 0
+        let ofBucket: Int = held?.rules.policy?.byteCount ?? 0
         return (own + ofBucket) * (128 + key.count) > PolicyBudget.costlyProduct
     }
 }
