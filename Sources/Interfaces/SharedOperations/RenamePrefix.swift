@@ -23,7 +23,7 @@ extension ObjectOperations {
         renaming.operation = .renameObject
         var bucket = try renaming.bucketReference()
         var changes: [MetadataChange] = []
-        for object in objects {
+        for (place, object) in objects.enumerated() {
             if Task.isCancelled { throw .clientLeft }
             let destination = newPrefix + object.key.bytes.dropFirst(prefix.count)
             guard !destination.starts(with: prefix) else {

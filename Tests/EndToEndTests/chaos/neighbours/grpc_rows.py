@@ -31,6 +31,7 @@ add(
 
 add("grpc:GetObject", read, heavy=True, method="GetObject", bucket=stock.parted, key="0")
 add("grpc:GetObject+inline", read, method="GetObject", bucket=stock.bodies, key="0")
+add("grpc:DeleteObject+policies", lambda t: stock.user(t).rpc("DeleteObject", bucket=t.bucket, key=key(0)))
 add("grpc:DownloadObject", read, heavy=True, method="DownloadObject", bucket=stock.bodies, key="large")
 add("grpc:ListObjects", read, heavy=True, method="ListObjects", bucket=stock.bodies, with_bodies=True)
 add("grpc:ListObjects+markers", read, method="ListObjects", bucket=stock.markers, delimiter="/")
@@ -87,10 +88,12 @@ def commit_tags(t: Noisy) -> Load:
     return t.rpc("Commit", operations=[{"set_tags": change} for change in changes])
 
 
-@row("grpc:RenamePrefix", heavy=True)
-def rename_prefix(t: Noisy) -> Load:
+@row("grpc:RenamePrefix", heavy=True, has_policies=False)
+@row("grpc:RenamePrefix+policies", heavy=True, has_policies=True)
+def rename_prefix(t: Noisy, has_policies: bool) -> Load:
     t.send(stock.puts(t, t.bucket, KEYS, INLINE[:6000]))
-    there, back = (t.rpc("RenamePrefix", bucket=t.bucket, prefix=old, new_prefix=new) for old, new in ("ab", "ba"))
+    caller = stock.user(t) if has_policies else t
+    there, back = (caller.rpc("RenamePrefix", bucket=t.bucket, prefix=old, new_prefix=new) for old, new in ("ab", "ba"))
     return [[there, back], [back, there]]
 
 
