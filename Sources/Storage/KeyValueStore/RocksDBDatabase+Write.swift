@@ -54,11 +54,11 @@ extension RocksDBDatabase {
     }
 
     /// Copies the committed state to `target`, which must not exist while its parent must.
-    func createCheckpoint(at target: String) throws(KeyValueStoreError) {
+    func createCheckpoint(at target: String, mayStallWrites: Bool = false) throws(KeyValueStoreError) {
         // RocksDB flushes first if its log has this size. Without a log it must not, and the files of any moment are one state.
         let logByteCountForFlush: UInt64 = usesWriteAheadLog ? 0 : .max
-        try awaitRoomInLevelZero()
-        if !usesWriteAheadLog, access == .all { try flush() }
+        if !mayStallWrites { try awaitRoomInLevelZero() }
+        if !usesWriteAheadLog, access == .all { try flush(mayStallWrites: mayStallWrites) }
         let checkpoint = try unsafe checkingRocksDB(path: path) { unsafe rocksdb_checkpoint_object_create(handle, $0) }
         defer { unsafe rocksdb_checkpoint_object_destroy(checkpoint) }
         try unsafe checkingRocksDB(path: target) {

@@ -91,6 +91,12 @@ package final class RocksDBStore: KeyValueStore {
         try database.createCheckpoint(at: path)
     }
 
+    /// For the writer of a store without a write-ahead log: it neither waits nor fails while compactions are behind.
+    package func createCheckpointAtOnce(at path: String) throws(KeyValueStoreError) {
+        guard let database = currentDatabase else { throw .storeIsClosed }
+        try database.createCheckpoint(at: path, mayStallWrites: true)
+    }
+
     package func statistics() -> [KeyValueStoreStatistic] {
         guard let database = currentDatabase else { return [] }
         return database.statistics() + (reclaimer?.statistics ?? [])

@@ -29,14 +29,14 @@ extension StateStorage {
             try (transaction.spilled ?? store).commit(transaction.rest, durability: report.durability)
             guard let spilled = transaction.spilled else { return (report, store) }
             let finished = "\(paths.spill)/finished"
-            try spilled.createCheckpoint(at: finished)
+            try spilled.createCheckpointAtOnce(at: finished)
             return (report, try replaceStore(at: report.index, report.term, fill: { try fileSystem.rename(finished, to: $0) }))
         } catch { throw .store(.store(Self.storeError(error))) }
     }
 
     private func openCopy(of store: RocksDBStore, at path: String) throws(KeyValueStoreError) -> RocksDBStore {
         do { try fileSystem.makeDirectories(paths.spill) } catch { throw Self.storeError(error) }
-        try store.createCheckpoint(at: path)
+        try store.createCheckpointAtOnce(at: path)
         // The checkpoint has emptied the store's write buffers, but its cache still serves readers.
         var options = options
         options.blockCacheBytes = min(options.blockCacheBytes, 64 << 20)
