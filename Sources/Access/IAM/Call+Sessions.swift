@@ -131,7 +131,7 @@ extension Call {
             throw IAMError(
                 "PackedPolicyTooLarge", 400, "Packed size of session tags and policies exceeds the limit: \(percent)%")
         }
-        if session.subject == .role, let origin = SessionOrigin(of: caller, now: now) {
+        if action == .assumeRole, let origin = SessionOrigin(of: caller, now: now) {
             session.tags.append(origin.tag)
             // Until the upgrade is over, such a token is the same as one from a member that has not been upgraded.
             if !request.allowsLongerTokens, session.encode().count > Session.byteCountMax { session.tags.removeLast() }
