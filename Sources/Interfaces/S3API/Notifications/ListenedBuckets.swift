@@ -96,8 +96,10 @@ final class ListenedBuckets: Sendable {
             let page = try await engine.listBuckets(
                 ListBuckets(owner: scope.account, startAfter: after, maxBuckets: 1000), read: .eventual)
             for info in page.buckets {
-                gone.remove(info.id)
-                if !isCurrent(info) { _ = try await lookUp(info.name, engine) }
+                // One that was deleted since the page was read stays in `gone`, because its copy is out of date.
+                var present: BucketID? = info.id
+                if !isCurrent(info) { present = try await lookUp(info.name, engine) }
+                if let present { gone.remove(present) }
             }
             next = page.nextStartAfter
         }
