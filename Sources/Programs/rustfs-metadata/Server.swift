@@ -159,9 +159,9 @@ private struct Node: Service {
         }
         let s3 = HTTPServer(configuration: try s3Configuration(), handler: front, eventLoopGroup: loops, logger: logger)
         let listeners = backend.s3Handler.operations.listeners
-        // Twice the reserve, so that copies stop well before writes do.
+        // Large bodies are refused below twice the reserve, and the cache of outside stores leaves three times the reserve.
         let copies = BucketCopies(
-            directory: engineConfiguration.directory, reservedByteCount: 2 * UInt64(engineConfiguration.reservedByteCount),
+            directory: engineConfiguration.directory, reservedByteCount: UInt64(engineConfiguration.reservedByteCount) * 5 / 2,
             logger: logger)
         listeners.open(backend.s3Handler.configuration, copies: copies, metrics: server.metrics)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
