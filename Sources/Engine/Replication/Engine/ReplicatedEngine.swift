@@ -182,28 +182,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
         }
         let level = consistency == .eventual ? .eventual : writeLevel
         let timeout = waitedMilliseconds < timeout ? timeout - waitedMilliseconds : 1
-        if version < .tenants, payload.changes.count > 2 {
-            return proposeUnderOlderRules(payload, level, milliseconds: timeout, completion: completion)
-        }
         guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
         proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
-    }
-
-    @inline(never)
-    private func proposeUnderOlderRules(
-        _ payload: MetadataOperation.Payload, _ level: WriteLevel, milliseconds timeout: UInt64,
-        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
-    ) {
-        readThreads.submit { [self] pool in
-            do throws(EngineError) {
-                guard pool == .active else { throw EngineError(.unavailable, "the engine is stopping") }
-                if let refusal = EngineReader(try publication.view(), tier: .all).refusalUnderOlderRules(payload.changes) {
-                    throw refusal
-                }
-            } catch { return completion(.failure(error)) }
-            guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
-            proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
-        }
     }
 
     func propose(
