@@ -88,7 +88,10 @@ final class ListenedBuckets: Sendable {
         await listing.lock()
         defer { listing.unlock() }
         if Task.isCancelled { throw EngineError(.unavailable, "the client has left") }
+        // A copy that is still being made may be older than this listener too.
+        await copying.lock()
         var gone = state.withLock { Set($0.copies.keys) }
+        copying.unlock()
         let only = scope.bucket.isEmpty ? nil : try await lookUp(scope.bucket, engine)
         if let only { gone.remove(only) }
         var next: String? = scope.bucket.isEmpty ? "" : nil
