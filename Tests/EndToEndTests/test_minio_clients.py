@@ -152,6 +152,23 @@ def test_listeners_hear_of_deletions_among_many_buckets_as_their_policies_allow(
         assert next(events) == ("s3:BucketCreated:*", "end", "")
 
 
+def test_deleting_a_bucket_does_not_undo_its_denial_of_a_listener(own_server):
+    server = own_server.start()
+    names = [f"denied-{number}" for number in range(10)]
+    for name in names:
+        assert raw(server, "PUT", f"/{name}").status == 200
+    events = Listener(server, "", keys=make_user(server, "all", {"Action": "s3:Listen*"})).events()
+    # Most of these come and go between two of the listener's reads of the feed.
+    for name in names:
+        text = policy({"Effect": "Deny", "Principal": "*", "Action": "s3:ListenBucketNotification", "Resource": f"arn:aws:s3:::{name}"})
+        assert raw(server, "PUT", f"/{name}?policy", body=text.encode()).status == 204
+        assert raw(server, "PUT", f"/{name}/secret").status == 200
+        assert raw(server, "DELETE", f"/{name}/secret").status == 204
+        assert raw(server, "DELETE", f"/{name}").status == 204
+    assert raw(server, "PUT", "/end").status == 200
+    assert next(events) == ("s3:BucketCreated:*", "end", "")
+
+
 def test_a_listener_without_a_bucket_hears_of_those_of_its_account_that_it_may(own_server):
     server = own_server.start()
     s3, alice = make_client(server), make_client(server, "alice")

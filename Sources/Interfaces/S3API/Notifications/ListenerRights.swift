@@ -18,6 +18,8 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// Of the one bucket that it listens to, until the feed says that it is deleted.
     private var bucketID: BucketID?
     private var begin = CommitPosition(index: 0, offset: 0)
+    /// Buckets that were changed and then deleted before their new rules were read, until the feed comes to the deletion.
+    private var unknown: Set<BucketID> = []
     // What the last decision rests on.
     private var accessVersions: AccessVersions?
     private var bucket: BucketInfo?
@@ -60,8 +62,11 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     private mutating func admitted(_ changes: [ListedChange]) async throws(EngineError) -> [(
         change: ListedChange, bucket: BucketInfo
     )] {
+        var present: Set<BucketID> = []
         for name in Set(changes.map(\.record.bucket)) {
-            if let id = try await reader.buckets.lookUp(name, engine), name == request.bucket { bucketID = id }
+            guard let id = try await reader.buckets.lookUp(name, engine) else { continue }
+            present.insert(id)
+            if name == request.bucket { bucketID = id }
         }
         var verdicts: [BucketID: Bool] = [:]
         var permitted: [(change: ListedChange, bucket: BucketInfo)] = []
@@ -70,6 +75,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
             if change.record.kind == .bucketDeleted, id == bucketID { bucketID = nil }
             guard let kept = reader.buckets[id, since: begin] else { continue }
             let info = kept.info(name: change.record.bucket)
+            if !present.contains(id), mayBeDenied(change, by: info) { continue }
             if verdicts[id] == nil {
                 let rules = try await access.rules(of: info, orOf: kept)
                 verdicts[id] = rules.admits(request, .listenBucketNotification, in: info.name, of: info.owner)
@@ -77,6 +83,13 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
             if verdicts[id] == true { permitted.append((change, info)) }
         }
         return permitted
+    }
+
+    /// Whether a deleted bucket may have had newer rules than its copy when the change was made. Its owner may know all the same.
+    private mutating func mayBeDenied(_ change: ListedChange, by kept: BucketInfo) -> Bool {
+        if request.identity.isRoot, request.identity.owner.canonicalID == kept.owner.canonicalID { return false }
+        if change.record.kind == .bucketChanged, change.position.index > kept.documents?.index ?? 0 { unknown.insert(kept.id) }
+        return change.record.kind == .bucketDeleted ? unknown.remove(kept.id) != nil : unknown.contains(kept.id)
     }
 
     private var isDecisionCurrent: Bool {
