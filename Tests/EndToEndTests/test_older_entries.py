@@ -1,0 +1,65 @@
+"""Below cluster version 14, the cost of an entry has no bound of its own."""
+
+import pytest
+from support.cluster import Cluster, wait_until
+from support.rpc import Store, failure, messages
+
+ETAG = "ab" * 16
+
+
+@pytest.fixture
+def node(tmp_path):
+    cluster = Cluster(tmp_path / "older", 1, replication={"request_timeout_ms": 60_000})
+    cluster.nodes[0].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "13"}
+    node = cluster.start().wait_for_leader()
+    wait_until(lambda: node.status()["version"] == 13, 60, node.log)
+    Store(node.grpc_address).CreateBucket(bucket="older")
+    yield node
+    cluster.close()
+
+
+def test_an_entry_that_outgrows_memory_stays_atomic(node):
+    store = Store(node.grpc_address)
+    objects = [{"bucket": "older", "key": str(number).ljust(1000, "k")} for number in range(999)]
+    puts = [{"put": {"object": each, "external": {"description": each["key"].encode().ljust(64 << 10), "size": 1, "etag": ETAG}}} for each in objects]
+    for first in range(0, len(puts), 50):
+        store.Commit(operations=puts[first : first + 50])
+    deletions = [{"delete": each} for each in objects]
+
+    def counts():
+        listed = sum(len(page.objects) for page in store.ListObjects(bucket="older"))
+        return listed, store.ListReleasedBodies(bucket="older").queue_length
+
+    # It fails only if it sees the first deletion, which has left memory by then.
+    check = {"check": {**objects[0], "conditions": {"if_match": [ETAG]}}}
+    assert failure(lambda: store.Commit(operations=[*deletions, check]))[2] == 999
+    assert counts() == (999, 0)
+    assert not (node.data / "metadata/kv" / "STORE").exists()
+
+    store.Commit(operations=deletions)
+    assert counts() == (0, 999)
+    assert (node.data / "metadata/kv" / "STORE").exists()
+    wait_until(lambda: not any((node.data / "metadata/kv" / name).exists() for name in ("CURRENT", "spill")), 60, node.log)
+    node.kill()
+    node.start()
+    node.cluster.wait_until_ready()
+    store = Store(node.grpc_address)
+    assert counts() == (0, 999)
+
+
+def test_a_batch_of_too_many_parts_is_not_proposed(node):
+    store = Store(node.grpc_address)
+    store.SetBucketVersioning(bucket="older", versioning="ENABLED")
+    upload, numbers = store.CreateMultipartUpload(bucket="older", key="0").upload, range(1, 251)
+    for number in numbers:
+        body = {"description": b"%d" % number, "size": 5 << 20, "etag": ETAG}
+        store.UploadPart(iter([messages.UploadPartRequest(target={"upload": upload, "number": number, "external": body})]))
+    versions = [store.CompleteMultipartUpload(upload=upload, parts=[{"number": number, "etag": ETAG} for number in numbers])]
+    versions += [store.RenameObject(bucket="older", key=str(number), new_key=str(number + 1)) for number in range(200)]
+    deletions = [{"delete": {"bucket": "older", "key": str(number), "version_id": each.version_id}} for number, each in enumerate(versions)]
+
+    assert failure(lambda: store.Commit(operations=deletions))[0] == "UNAVAILABLE"
+    store.Commit(operations=deletions[1:])
+    assert store.ListReleasedBodies(bucket="older").queue_length == 0
+    store.Commit(operations=deletions)
+    assert store.ListReleasedBodies(bucket="older").queue_length == len(numbers)
