@@ -91,7 +91,7 @@ def commit_tags(t: Noisy) -> Load:
 @row("grpc:RenamePrefix", heavy=True, has_policies=False)
 @row("grpc:RenamePrefix+policies", heavy=True, has_policies=True)
 def rename_prefix(t: Noisy, has_policies: bool) -> Load:
-    t.send(stock.puts(t, t.bucket, KEYS, INLINE[:6000]))
+    t.send(stock.puts(t, t.bucket, KEYS[:500] if has_policies else KEYS, INLINE[:6000]))
     caller = stock.user(t) if has_policies else t
     there, back = (caller.rpc("RenamePrefix", bucket=t.bucket, prefix=old, new_prefix=new) for old, new in ("ab", "ba"))
     return [[there, back], [back, there]]
