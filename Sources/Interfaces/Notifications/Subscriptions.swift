@@ -37,9 +37,13 @@ struct Subscriptions {
         guard newest != revision else { return }
         let index = try await engine.index(of: .eventual)
         let found = try await scan(engine, known: newest.stateID == revision?.stateID ? buckets : [:])
+        var counts: [String: Int] = [:]
+        for bucket in deleted.values { counts[bucket.kept.account, default: 0] += 1 }
         for (id, bucket) in buckets where found[id] == nil {
             let present = try? await engine.getBucket(BucketReference(name: bucket.name, requiredOwner: nil), read: .eventual)
-            if present?.id != id { deleted[id] = bucket }
+            guard present?.id != id, counts[bucket.kept.account, default: 0] < BucketCopies.deletedCountMax else { continue }
+            counts[bucket.kept.account, default: 0] += 1
+            deleted[id] = bucket
         }
         (buckets, self.index, revision) = (found, index, newest)
         names = Set(buckets.values.lazy.map(\.name)).union(deleted.values.lazy.map(\.name))

@@ -7,6 +7,8 @@ import Synchronization
 /// Keeps buckets' documents for readers of the change feed, which still need them after a bucket is deleted.
 /// Each account gets a little memory, and beyond that a file without a name. Any thread.
 package final class BucketCopies: Sendable {
+    /// How many of an account's deleted buckets a reader of the feed keeps. Each takes memory besides its documents.
+    package static let deletedCountMax = 100_000
     /// Ordinary accounts never need the disk.
     private static let memoryByteCountMax = 1 << 20
     /// More than the largest notification rules of 100,000 buckets.
@@ -155,7 +157,7 @@ package final class BucketCopy: Sendable {
     private let id: BucketID
     private let owner: Owner
     private let content: BucketCopies.Content
-    private let account: String
+    package let account: String
     private let copies: BucketCopies
 
     fileprivate init(_ bucket: BucketInfo, owner: Owner, content: BucketCopies.Content, account: String, copies: BucketCopies) {

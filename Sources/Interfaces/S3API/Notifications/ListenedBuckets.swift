@@ -56,7 +56,7 @@ final class ListenedBuckets: Sendable {
 
         mutating func prune() {
             guard !deletions.isEmpty, let slowest = positions.values.min() else { return }
-            while let first = deletions.first, first.position <= slowest {
+            while let first = deletions.first, first.position <= slowest || deletions.count > BucketCopies.deletedCountMax {
                 copies[first.id] = nil
                 deleted[first.id] = nil
                 deletions.removeFirst()
