@@ -3,6 +3,7 @@
 import itertools
 import time
 
+import grpc
 import pytest
 
 from support.clients import make_client, raw
@@ -145,6 +146,31 @@ def test_a_watch_tells_nothing_after_a_revocation(store, s3, iam, user, grant, b
         s3.put_bucket_policy(Bucket=bucket, Policy=policy({**right, "Effect": "Deny", "Principal": {"AWS": arn}}))
     store.PutObject(**put(bucket, "secret"))
     assert rest_of(watch) == ([], ("UNAUTHENTICATED", "InvalidAccessKeyId") if revoked == "key" else DENIED)
+
+
+@pytest.mark.parametrize(("revoked", "prefix"), [("user", ""), ("bucket", ""), ("bucket", "s"), ("nothing", "s")])
+def test_deleting_a_bucket_does_not_undo_a_revocation(server, store, s3, iam, user, grant, revoked, prefix):
+    name, filler = f"lagging-{prefix}-{revoked}", "s" * 1000
+    store.CreateBucket(bucket=name)
+    right = allow("s3:ListBucketVersions", name)
+    watcher = grant(right)
+    # The window stays small, so the watch lags while nobody reads it.
+    watcher.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
+    watch = watcher.Watch(buckets=[name], prefixes=[prefix])
+    next(watch)
+    for _ in range(4):
+        store.Commit(operations=[{"put": put(name, filler)}] * 500)
+    if revoked == "user":
+        iam.delete_user_policy(UserName=user[0], PolicyName="p")
+    elif revoked == "bucket":
+        s3.put_bucket_policy(Bucket=name, Policy=policy({**right, "Effect": "Deny", "Principal": "*"}))
+    store.PutObject(**put(name, "secret"))
+    for key in (filler, "secret"):
+        store.DeleteObject(bucket=name, key=key)
+    store.DeleteBucket(bucket=name)
+    told, end = rest_of(watch)
+    assert sum(change.key == "secret" for change in told) == (2 if revoked == "nothing" else 0)
+    assert end in (DENIED, ("NOT_FOUND", "NoSuchBucket"))
 
 
 def test_a_watch_ends_when_its_right_expires(grant, bucket):

@@ -53,6 +53,16 @@ extension MetadataService {
             try await CallTurn.take()
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
+            if !watcher.deleted.isEmpty {
+                // A page for one prefix lacks the changes to the bucket itself, so it is read again.
+                guard changes.prefix.isEmpty else {
+                    changes.prefix = []
+                    CallTurn.end()
+                    KeptMemory.current.get()?.release()
+                    continue
+                }
+                try await watcher.admitToDeleted(stretches, after: changes.after)
+            }
             let count =
                 message.withBodies
                 ? try await watcher.tellWithBodies(stretches, after: changes.after, to: writer)
@@ -136,6 +146,10 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
 
     /// What admitted the caller to each bucket; also to one that has gone since, whose last changes may still be to tell.
     private var requests: [BucketID: ClientRequest] = [:]
+    /// Those that have gone, unless the caller is their owner's root user.
+    private(set) var deleted: Set<BucketID> = []
+    /// Those of `deleted` that the feed shows to have changed since their rules were read.
+    private var outdated: Set<BucketID> = []
     // What the last decision rests on.
     private var buckets: [String: BucketInfo] = [:]
     private var accessVersions: AccessVersions?
@@ -191,7 +205,41 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         }
         // The client goes on with another call, which knows the present buckets alone.
         guard requests.count <= 10 * Self.decisionCountMax else { throw .accessChanged }
+        deleted = Set(requests.keys).subtracting(buckets.values.map(\.id))
+        if caller.identity.isRoot {
+            let (account, admitted) = (caller.identity.owner.canonicalID, requests)
+            deleted = deleted.filter { admitted[$0]?.right?.bucketOwner.canonicalID != account }
+        }
+        for id in deleted { requests[id]?.nowMilliseconds = caller.nowMilliseconds }
         decided = .now
+    }
+
+    /// Decides about the keys of deleted buckets, by the caller's present policies and the bucket's last known rules.
+    /// Where those may be outdated, the watch ends as it would if it were resumed.
+    mutating func admitToDeleted(_ stretches: [EncodedChanges], after position: CommitPosition?) async throws(GRPCStatus) {
+        var checked: Set<BucketID> = []
+        for stretch in stretches {
+            let changes = try stretch.visible(after: position) { _ throws(GRPCStatus) in .whole }
+            for change in changes {
+                let (record, id) = (change.record, change.record.bucketID)
+                guard deleted.contains(id), var request = requests[id] else { continue }
+                let known = request.right?.documents?.index ?? 0
+                if record.kind == .bucketChanged, change.position.index > known { outdated.insert(id) }
+                guard !record.key.isEmpty, try sight(of: record) != .nothing else { continue }
+                if outdated.contains(id) { throw GRPCStatus(missingBucket ?? Self.recreated) }
+                guard checked.insert(id).inserted else { continue }
+                let texts = prefixes.map { String(decoding: $0, as: UTF8.self) }
+                do throws(S3Error) {
+                    request = try await service.access.renewed(request)
+                    try await service.access.check(prefixes: texts[...], for: request)
+                } catch { throw GRPCStatus(error) }
+                requests[id] = request
+            }
+        }
+    }
+
+    private static var recreated: S3Error {
+        S3Error(EngineError(.historyChanged, "the bucket was recreated: list it again, then watch from there"))
     }
 
     /// Adds the changes behind a position that the caller is to see to a message, and writes that whenever it is full.
@@ -251,8 +299,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         else { return .nothing }
         guard let place = requests.index(forKey: record.bucketID) else {
             guard goesOn, names.contains(record.bucket) else { return .nothing }
-            throw GRPCStatus(
-                S3Error(EngineError(.historyChanged, "the bucket was recreated: list it again, then watch from there")))
+            throw GRPCStatus(Self.recreated)
         }
         if record.tags.isEmpty { return .whole }
         var request = requests.values[place]
