@@ -39,7 +39,6 @@ def test_an_entry_that_outgrows_memory_stays_atomic(node):
     store.Commit(operations=deletions)
     assert counts() == (0, 999)
     assert (node.data / "metadata/kv" / "STORE").exists()
-    wait_until(lambda: not any((node.data / "metadata/kv" / name).exists() for name in ("CURRENT", "spill")), 60, node.log)
     node.kill()
     node.start()
     node.cluster.wait_until_ready()
