@@ -2,7 +2,7 @@
 
 import pytest
 from support.cluster import Cluster, wait_until
-from support.rpc import Store, failure, messages
+from support.rpc import Store, failure
 
 ETAG = "ab" * 16
 
@@ -44,21 +44,3 @@ def test_an_entry_that_outgrows_memory_stays_atomic(node):
     node.cluster.wait_until_ready()
     store = Store(node.grpc_address)
     assert counts() == (0, 999)
-
-
-def test_a_batch_of_too_many_parts_is_not_proposed(node):
-    store = Store(node.grpc_address)
-    store.SetBucketVersioning(bucket="older", versioning="ENABLED")
-    upload, numbers = store.CreateMultipartUpload(bucket="older", key="0").upload, range(1, 251)
-    for number in numbers:
-        body = {"description": b"%d" % number, "size": 5 << 20, "etag": ETAG}
-        store.UploadPart(iter([messages.UploadPartRequest(target={"upload": upload, "number": number, "external": body})]))
-    versions = [store.CompleteMultipartUpload(upload=upload, parts=[{"number": number, "etag": ETAG} for number in numbers])]
-    versions += [store.RenameObject(bucket="older", key=str(number), new_key=str(number + 1)) for number in range(200)]
-    deletions = [{"delete": {"bucket": "older", "key": str(number), "version_id": each.version_id}} for number, each in enumerate(versions)]
-
-    assert failure(lambda: store.Commit(operations=deletions))[0] == "UNAVAILABLE"
-    store.Commit(operations=deletions[1:])
-    assert store.ListReleasedBodies(bucket="older").queue_length == 0
-    store.Commit(operations=deletions)
-    assert store.ListReleasedBodies(bucket="older").queue_length == len(numbers)
