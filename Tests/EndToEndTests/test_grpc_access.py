@@ -173,6 +173,29 @@ def test_deleting_a_bucket_does_not_undo_a_revocation(server, store, s3, iam, us
     assert end in (DENIED, ("NOT_FOUND", "NoSuchBucket"))
 
 
+@pytest.mark.parametrize("with_bodies", [False, True])
+def test_deleting_a_bucket_does_not_readmit_another_account(server, store, s3, with_bodies):
+    name, filler = f"lagging-foreign-{int(with_bodies)}", "s" * 1000
+    store.CreateBucket(bucket=name)
+    s3.put_bucket_policy(Bucket=name, Policy=policy({**allow("s3:ListBucketVersions", name), "Principal": "*"}))
+    alice = Store(server.grpc_address, "alice")
+    alice.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
+    watch = alice.Watch(buckets=[name], prefixes=["s", "t"], with_bodies=with_bodies)
+    next(watch)
+    for _ in range(4):
+        store.Commit(operations=[{"put": put(name, filler)}] * 500)
+    s3.delete_bucket_policy(Bucket=name)
+    store.PutObject(**put(name, "secret"))
+    for key in (filler, "secret"):
+        store.DeleteObject(bucket=name, key=key)
+    store.DeleteBucket(bucket=name)
+    # Owning the new bucket gives no right to the old one.
+    Store(server.grpc_address, "alice").CreateBucket(bucket=name)
+    end = failure(lambda: any(change.key == "secret" for change in changes(watch)))
+    assert end[1] in ("AccessDenied", "NoSuchBucket", "HistoryChanged")
+    alice.DeleteBucket(bucket=name)
+
+
 def test_a_watch_ends_when_its_right_expires(grant, bucket):
     end = int(time.time()) + 3
     watcher = grant(allow("s3:ListBucketVersions", bucket, Condition={"NumericLessThan": {"aws:EpochTime": str(end)}}))

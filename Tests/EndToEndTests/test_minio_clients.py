@@ -169,6 +169,25 @@ def test_deleting_a_bucket_does_not_undo_its_denial_of_a_listener(own_server):
     assert next(events) == ("s3:BucketCreated:*", "end", "")
 
 
+def test_deleting_a_bucket_does_not_undo_the_public_access_block_of_its_account(own_server):
+    server = own_server.start()
+    account = {"x-amz-account-id": make_client(server, service="sts").get_caller_identity()["Account"]}
+    control = "/v20180820/configuration/publicAccessBlock"
+    block = b"<PublicAccessBlockConfiguration><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>"
+    for name in (f"public-{number}" for number in range(10)):
+        text = policy({"Effect": "Allow", "Principal": "*", "Action": "s3:ListenBucketNotification", "Resource": f"arn:aws:s3:::{name}"})
+        assert raw(server, "PUT", f"/{name}").status == 200
+        assert raw(server, "PUT", f"/{name}?policy", body=text.encode()).status == 204
+        events = Listener(server, name, keys=USERS["alice"]).events()
+        # These often fit between two of the listener's reads of the feed.
+        assert raw(server, "PUT", control, account, block).status == 201
+        assert raw(server, "PUT", f"/{name}/secret").status == 200
+        assert raw(server, "DELETE", f"/{name}/secret").status == 204
+        assert raw(server, "DELETE", f"/{name}").status == 204
+        assert list(events) == []
+        assert raw(server, "DELETE", control, account).status < 300
+
+
 def test_a_listener_without_a_bucket_hears_of_those_of_its_account_that_it_may(own_server):
     server = own_server.start()
     s3, alice = make_client(server), make_client(server, "alice")

@@ -412,11 +412,11 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         try await documents.load(bucket, from: engine, region: region)?.rules ?? BucketRules(region: region)
     }
 
-    /// The same for a bucket that may have been changed or deleted since it was copied.
+    /// For a bucket that may have been changed or deleted since it was copied, with the present block of the owner's account.
     package func rules(of bucket: BucketInfo, orOf kept: BucketCopy) async throws(EngineError) -> BucketRules {
-        do throws(EngineError) { return try await rules(of: bucket) } catch {
+        do throws(EngineError) { return withAccountBlock(try await rules(of: bucket), of: bucket.owner) } catch {
             guard let stored = await kept.documents() else { throw error }
-            return try await documents.compile(stored, of: bucket, region: region)
+            return withAccountBlock(try await documents.compile(stored, of: bucket, region: region), of: bucket.owner)
         }
     }
 
