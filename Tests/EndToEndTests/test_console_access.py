@@ -1,5 +1,6 @@
 """Whom the console lets do what, whatever its pages offer."""
 
+import http.client
 import json
 
 import pytest
@@ -51,6 +52,20 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
         assert [reply.status_code for reply in replies] == statuses, keys
         assert ask("tenants").status_code == statuses[1], keys
         assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
+
+
+def test_an_administrator_cannot_keep_a_request_open_past_a_revocation(own_server):
+    server = own_server.start()
+    ticket = sign_in(server, make_user(server, "operator", {"Action": "rustfs:*"})).json()["ticket"]
+    headers = {"X-Console-Session": ticket, "Content-Type": "application/json"}
+    poll, command = (http.client.HTTPConnection(server.admin_url.removeprefix("http://"), timeout=60) for _ in range(2))
+    poll.request("GET", "/console/api/admin?/metadata/changes?wait_ms=30000", headers=headers)
+    command.request("POST", "/console/api/admin?/quotas", headers={**headers, "Transfer-Encoding": "chunked"})
+    make_client(server, "root", "iam").delete_user_policy(UserName="operator", PolicyName="own")
+    make_client(server).create_bucket(Bucket="later")
+    body = b'{"bucket": "later", "max_objects": 0}'
+    command.send(b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body))
+    assert (command.getresponse().status, b"later" in poll.getresponse().read()) == (403, False)
 
 
 def test_figures_of_a_bucket_need_the_right_to_list_it(own_server):

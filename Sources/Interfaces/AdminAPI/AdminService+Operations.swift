@@ -5,13 +5,22 @@ import NIOHTTP1
 /// The operations: who calls is let in first, then the request is read, then it is carried out.
 extension AdminService {
     /// An operation for somebody whose policies let them administer the cluster. That gives no say over users and keys.
-    /// - Parameter principal: an ARN.
-    package func respond(to request: HTTPRequest, by principal: String) async -> HTTPResponse {
-        await respond(to: request, with: AdminRoute.all.filter { $0.path != AdminRoute.access.path }, by: .console(principal))
+    /// - Parameters:
+    ///   - principal: an ARN.
+    ///   - confirm: throws if they may not any more. It is called after each wait whose length the caller can choose.
+    package func respond(to request: HTTPRequest, by principal: String, confirm: () async throws(AdminError) -> Void) async
+        -> HTTPResponse
+    {
+        await respond(
+            to: request, with: AdminRoute.all.filter { $0.path != AdminRoute.access.path }, by: .console(principal),
+            confirm: confirm)
     }
 
     /// - Parameter admitted: nil: the credentials of the request decide.
-    func respond(to request: HTTPRequest, with all: [AdminRoute], by admitted: AdminCaller? = nil) async -> HTTPResponse {
+    func respond(
+        to request: HTTPRequest, with all: [AdminRoute], by admitted: AdminCaller? = nil,
+        confirm: () async throws(AdminError) -> Void = { () async throws(AdminError) in }
+    ) async -> HTTPResponse {
         let path = request.target.prefix { $0 != "?" && $0 != "#" }
         let routes = all.compactMap { route in route.match(path).map { (route: route, id: $0) } }
         if routes.isEmpty {
@@ -31,7 +40,9 @@ extension AdminService {
             if caller == nil { caller = try await credentials.check(request) }
             let call = try await self.call(of: request, route, id, by: caller)
             event = route.event(call, nil)
+            if case .streamed = request.body { try await confirm() }
             let answer = try await route.perform(call)
+            if route.path == AdminRoute.changes.path { try await confirm() }
             audit.write(request, route.event(call, answer), caller, "done")
             return reply(.ok, "application/json", answer, request)
         } catch {

@@ -93,7 +93,12 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
         case .respond(let response): .now(response)
         case .s3(let request): s3.reply(to: request)
         case .content(let request): s3.reply(to: request).map { $0.asContent }
-        case .admin(let request, let principal): .later { [admin] in await admin.respond(to: request, by: principal) }
+        case .admin(let request, let principal):
+            .later { [self] in
+                await admin.respond(to: request, by: principal) { () async throws(AdminError) in
+                    _ = try await authorize(.administerCluster, request)
+                }
+            }
         }
     }
 
