@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import http.client
 import os
 import pty
 import select
@@ -347,6 +348,23 @@ def test_a_token_ends_when_its_file_has_another_one(shared):
     finally:
         shared.token_path.write_text(TOKEN + "\n")
     assert ask(node, "GET", "/metadata/lag", token=TOKEN)[0] == 200
+
+
+def test_an_open_request_ends_with_its_token(shared):
+    node = shared.node(2)
+    headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
+    poll, command = (http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=60) for _ in range(2))
+    poll.request("GET", f"/metadata/changes?bucket={BUCKET}&wait_ms=30000", headers=headers)
+    command.request("POST", "/autopilot/tokens", headers={**headers, "Transfer-Encoding": "chunked", "Expect": "100-continue"})
+    assert select.select([command.sock], [], [], 60)[0]
+    try:
+        shared.token_path.write_text("a-second-token-of-tests")
+        assert node.client().request("PUT", f"/{BUCKET}/after-rotation").status == 200
+        body = b'{"role": "reader"}'
+        command.send(b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body))
+        assert (command.getresponse().status, b"after-rotation" in poll.getresponse().read()) == (401, False)
+    finally:
+        shared.token_path.write_text(TOKEN + "\n")
 
 
 BAD_REQUESTS = [

@@ -40,9 +40,15 @@ extension AdminService {
             if caller == nil { caller = try await credentials.check(request) }
             let call = try await self.call(of: request, route, id, by: caller)
             event = route.event(call, nil)
-            if case .streamed = request.body { try await confirm() }
+            if case .streamed = request.body {
+                if caller == .token { _ = try await credentials.check(request) }
+                try await confirm()
+            }
             let answer = try await route.perform(call)
-            if route.path == AdminRoute.changes.path { try await confirm() }
+            if route.path == AdminRoute.changes.path {
+                if caller == .token { _ = try await credentials.check(request) }
+                try await confirm()
+            }
             audit.write(request, route.event(call, answer), caller, "done")
             return reply(.ok, "application/json", answer, request)
         } catch {
