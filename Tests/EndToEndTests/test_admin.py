@@ -354,7 +354,8 @@ def test_an_open_request_ends_with_its_token(shared):
     node = shared.node(2)
     headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
     poll, command = (http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=60) for _ in range(2))
-    poll.request("GET", f"/metadata/changes?bucket={BUCKET}&wait_ms=30000", headers=headers)
+    position = ask(node, "GET", "/metadata/changes", token=TOKEN)[1]["position"]
+    poll.request("GET", f"/metadata/changes?after={position}&wait_ms=30000", headers=headers)
     command.request("POST", "/autopilot/tokens", headers={**headers, "Transfer-Encoding": "chunked", "Expect": "100-continue"})
     assert select.select([command.sock], [], [], 60)[0]
     try:
