@@ -26,9 +26,7 @@ struct WorkEstimate {
             cost = cost + ReadObject(bucket: read.bucket, key: read.key, withBody: false).change.cost
         }
         let declared: Int = (cost.readCount + cost.writeCount + cost.stepCount) / 2 + cost.byteCount / (16 << 10)
-        // Results that go through the log are also stored for retries, by the node's session and by the request id.
-        let results: Int = reads.isEmpty ? 0 : (payload.onlyReads ? 1 : 3) * byteCount(of: reads, in: payload)
-        let carried: Int = (payload.approximateByteCount + results) / Self.bytesPerMicrosecond
+        let carried: Int = (payload.approximateByteCount + byteCount(of: reads, in: payload)) / Self.bytesPerMicrosecond
         guard case .change(let change) = payload else { return declared + carried }
         return microseconds(of: change, declared: declared) + carried
     }
@@ -61,12 +59,15 @@ struct WorkEstimate {
     }
 
     private func byteCount(of reads: [ReadObject], in payload: MetadataOperation.Payload) -> Int {
-        guard reads.count <= Self.lookupCountMax else { return ReadResult.byteCountMax }
+        if reads.isEmpty { return 0 }
+        // Results that go through the log are also stored for retries, by the node's session and by the request id.
+        let copyCount = payload.onlyReads ? 1 : 3
+        guard reads.count <= Self.lookupCountMax else { return copyCount * ReadResult.byteCountMax }
         // A transaction may read what it has just put.
         let ownByteCount = payload.changes.reduce(0) { max($0, $1.inlineByteCount) }
         var total = 0
         for read in reads { total += (4 << 10) + (read.withBody ? max(ownByteCount, bodyByteCount(of: read)) : 0) }
-        return min(max(total, ReadResult.byteCountMax / Self.discountMax), ReadResult.byteCountMax)
+        return max(copyCount * min(total, ReadResult.byteCountMax), ReadResult.byteCountMax / Self.discountMax)
     }
 
     private func bodyByteCount(of read: ReadObject) -> Int {
