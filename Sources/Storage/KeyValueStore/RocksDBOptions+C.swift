@@ -25,7 +25,13 @@ import Glibc
         unsafe Self.configureTables(database, options, blockCache: blockCache)
         unsafe self.families = families.map { family in
             let copy = unsafe rocksdb_options_create_copy(database).unsafelyUnwrapped
-            if family.holdsLargeValues { unsafe Self.configureBlobs(copy, options, blockCache: blockCache) }
+            if family.holdsLargeValues {
+                unsafe Self.configureLargeValues(copy, options, blockCache: blockCache)
+            } else if !family.deletesRanges {
+                // A cursor or a compaction holds a block of every table in level 0, so no block may be huge.
+                unsafe Self.configureBlobs(copy, from: 4 << 20, blockCache: blockCache)
+                unsafe rocksdb_options_set_blob_compression_type(copy, CInt(rocksdb_lz4_compression))
+            }
             return unsafe family.hintPrefixByteCount > 0 ? Self.addHints(family.hintPrefixByteCount, to: copy) : copy
         }
     }
@@ -123,14 +129,18 @@ import Glibc
         return unsafe result
     }
 
-    private static func configureBlobs(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {
+    private static func configureLargeValues(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {
         // A large value is looked up only when another record refers to it, so a filter for the last level would reject nothing.
         unsafe rocksdb_options_set_optimize_filters_for_hits(native, 1)
         // Here a flush takes 2 to 32 MiB, depending on the values. Level 0 is merged when it reaches either limit.
         unsafe rocksdb_options_set_max_bytes_for_level_base(native, 128 << 20)
         unsafe rocksdb_options_set_level0_file_num_compaction_trigger(native, 8)
+        unsafe configureBlobs(native, from: options.blobBytesMin, blockCache: blockCache)
+    }
+
+    private static func configureBlobs(_ native: OpaquePointer, from byteCount: UInt64, blockCache: OpaquePointer) {
         unsafe rocksdb_options_set_enable_blob_files(native, 1)
-        unsafe rocksdb_options_set_min_blob_size(native, options.blobBytesMin)
+        unsafe rocksdb_options_set_min_blob_size(native, byteCount)
         unsafe rocksdb_options_set_blob_file_size(native, 64 << 20)
         unsafe rocksdb_options_set_enable_blob_gc(native, 1)
         // By default every compaction moves the blobs of the oldest quarter of the files, garbage or not. `RocksDBReclaimer` says when to.
