@@ -11,7 +11,7 @@ extension KeyValueStoreStatistic {
         "table_readers_bytes": "Memory used by open table files, outside the block cache.",
         "sst_live_bytes": "Size of the current table files.",
         "sst_total_bytes": "Size of all table files, including old ones that readers still use.",
-        "blob_live_bytes": "Size of the blob files, which hold objects of 4 to 128 KiB.",
+        "blob_live_bytes": "Size of the blob files, which hold objects of 4 to 128 KiB and records of 4 MiB or more.",
         "blob_garbage_bytes": "Space in the blob files that belongs to deleted objects.",
         "pending_compaction_bytes": "Estimated bytes that compactions have yet to rewrite.",
         "level0_files": "Table files that have not been compacted yet. Many of them slow down reads and writes.",

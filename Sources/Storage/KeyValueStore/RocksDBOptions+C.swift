@@ -31,6 +31,9 @@ import Glibc
                 // A cursor or a compaction holds a block of every table in level 0, so no block may be huge.
                 unsafe Self.configureBlobs(copy, from: 4 << 20, blockCache: blockCache)
                 unsafe rocksdb_options_set_blob_compression_type(copy, CInt(rocksdb_lz4_compression))
+                // One blob per file, so no file is partly garbage. Earlier releases cannot move blobs in these families,
+                // and after a downgrade their reclaimer would keep trying.
+                unsafe rocksdb_options_set_blob_file_size(copy, 1)
             }
             return unsafe family.hintPrefixByteCount > 0 ? Self.addHints(family.hintPrefixByteCount, to: copy) : copy
         }
