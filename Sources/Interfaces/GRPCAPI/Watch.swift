@@ -53,6 +53,7 @@ extension MetadataService {
             try await CallTurn.take()
             // After they are read: nobody is told of a change that was made after the right to it had gone.
             if !watcher.isAdmitted { try await streaming { () async throws(S3Error) in try await watcher.admit() } }
+            var ending: S3Error?
             if !watcher.deleted.isEmpty {
                 // A page for one prefix lacks the changes to the bucket itself, so it is read again.
                 guard changes.prefix.isEmpty else {
@@ -61,7 +62,7 @@ extension MetadataService {
                     KeptMemory.current.get()?.release()
                     continue
                 }
-                try await watcher.admitToDeleted(stretches, after: changes.after)
+                ending = try await watcher.admitToDeleted(&stretches, after: changes.after)
             }
             let count =
                 message.withBodies
@@ -72,7 +73,8 @@ extension MetadataService {
             stretches = []
             let end = max(last.end, changes.after ?? last.end)
             if unsent.readableBytes > 0 {
-                if turn?.takeUrgency() ?? true || missing != nil || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
+                let isEnding = missing != nil || ending != nil
+                if turn?.takeUrgency() ?? true || isEnding || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
                     try await writer.write(try last.finish(&unsent, at: end))
                     written = .now
                 }
@@ -86,6 +88,7 @@ extension MetadataService {
             CallTurn.end()
             KeptMemory.current.get()?.release()
             guard !Task.isCancelled else { throw .cancelled }
+            if let ending { throw GRPCStatus(ending) }
             guard isAtEnd else { continue }
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
@@ -148,8 +151,10 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
     private var requests: [BucketID: ClientRequest] = [:]
     /// Those that have gone, unless the caller is their owner's root user.
     private(set) var deleted: Set<BucketID> = []
-    /// Those of `deleted` that the feed shows to have changed since their rules were read.
+    /// Those of `deleted` whose rules may have changed since they were read, according to the feed.
     private var outdated: Set<BucketID> = []
+    /// The rules in `requests` include all changes up to these log entries.
+    private var knownIndexes: [BucketID: UInt64] = [:]
     // What the last decision rests on.
     private var buckets: [String: BucketInfo] = [:]
     private var accessVersions: AccessVersions?
@@ -184,6 +189,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
         (accessVersions, buckets) = (engine.accessRecords.versions, [:])
         let caller = try await service.newestCaller(context)
         try await engine.awaitNewest()
+        let applied = service.coordinator.engine.publication.appliedIndex ?? 0
         let texts = prefixes.map { String(decoding: $0, as: UTF8.self) }
         for name in names {
             if names.count > 1 { await Task.yield() }
@@ -198,6 +204,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
                 }
                 try await access.check(prefixes: texts.dropLast(), for: request)
                 (buckets[name], requests[info.id]) = (info, request)
+                knownIndexes[info.id] = max(applied, request.right?.documents?.index ?? 0)
             } catch {
                 guard error.code == "NoSuchBucket" else { throw error }
                 missingBucket = error
@@ -215,18 +222,28 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
     }
 
     /// Decides about the keys of deleted buckets, by the caller's present policies and the bucket's last known rules.
-    /// Where those may be outdated, the watch ends as it would if it were resumed.
-    mutating func admitToDeleted(_ stretches: [EncodedChanges], after position: CommitPosition?) async throws(GRPCStatus) {
+    /// Where those may be outdated, the stretches are cut short before the first such key.
+    /// - Returns: the error that ends the watch after stretches that were cut. Resuming it would fail in the same way.
+    mutating func admitToDeleted(
+        _ stretches: inout [EncodedChanges], after position: CommitPosition?
+    ) async throws(GRPCStatus) -> S3Error? {
+        var passed = position ?? CommitPosition(index: 0, offset: 0)
         var checked: Set<BucketID> = []
-        for stretch in stretches {
+        for (number, stretch) in stretches.enumerated() {
             let changes = try stretch.visible(after: position) { _ throws(GRPCStatus) in .whole }
-            for change in changes {
+            for (count, change) in changes.enumerated() {
+                defer { passed = change.position }
                 let (record, id) = (change.record, change.record.bucketID)
                 guard deleted.contains(id), var request = requests[id] else { continue }
-                let known = request.right?.documents?.index ?? 0
-                if record.kind == .bucketChanged, change.position.index > known { outdated.insert(id) }
+                if record.mayAffectBucketAccess, change.position.index > knownIndexes[id] ?? 0 { outdated.insert(id) }
                 guard !record.key.isEmpty, try sight(of: record) != .nothing else { continue }
-                if outdated.contains(id) { throw GRPCStatus(missingBucket ?? Self.recreated) }
+                if outdated.contains(id) {
+                    let page = ListChangesPage(
+                        changes: Array(changes[..<count]), history: stretch.history, end: passed, isLast: false)
+                    stretches.removeSubrange(number...)
+                    stretches.append(try EncodedChanges(page))
+                    return missingBucket ?? Self.recreated
+                }
                 guard checked.insert(id).inserted else { continue }
                 let texts = prefixes.map { String(decoding: $0, as: UTF8.self) }
                 do throws(S3Error) {
@@ -236,6 +253,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
                 requests[id] = request
             }
         }
+        return nil
     }
 
     private static var recreated: S3Error {

@@ -17,6 +17,14 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
     /// A thousand lifecycle rules fit with the longest ids and prefixes.
     package var byteCountMax: Int { self == .lifecycle ? 3 << 19 : BucketDocuments.byteCountMax }
 
+    /// Whether it has a say in who may use the bucket.
+    var affectsAccess: Bool {
+        switch self {
+        case .policy, .publicAccessBlock, .accessControlList, .ownershipControls: true
+        case .cors, .notification, .lifecycle, .encryption: false
+        }
+    }
+
     var neededVersion: ClusterVersion {
         switch self {
         case .policy, .cors, .publicAccessBlock: .bucketDocuments

@@ -88,7 +88,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     /// Whether a deleted bucket may have had newer rules than its copy when the change was made. Its owner may know all the same.
     private mutating func mayBeDenied(_ change: ListedChange, by kept: BucketInfo) -> Bool {
         if request.identity.isRoot, request.identity.owner.canonicalID == kept.owner.canonicalID { return false }
-        if change.record.kind == .bucketChanged, change.position.index > kept.documents?.index ?? 0 { unknown.insert(kept.id) }
+        if change.record.mayAffectBucketAccess, change.position.index > kept.documents?.index ?? 0 { unknown.insert(kept.id) }
         return change.record.kind == .bucketDeleted ? unknown.remove(kept.id) != nil : unknown.contains(kept.id)
     }
 

@@ -113,6 +113,12 @@ package struct ChangeRecord: Hashable, Sendable {
         self.revision = revision
     }
 
+    /// The ETag of a change to a bucket's settings that affects nobody's rights, from `ClusterVersion.lastGoodCopy` on.
+    static var sameAccessMark: EntityTag { EntityTag(high: 0, low: 1) }
+
+    /// Whether the bucket may admit other callers after this change than before.
+    package var mayAffectBucketAccess: Bool { kind == .bucketChanged && etag != Self.sameAccessMark }
+
     /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
     private static let fixedByteCountMax = 61 + (1 + KeySchema.positionByteCount) + 3 * 2
 

@@ -132,7 +132,7 @@ extension MetadataStateMachine {
             record.versioned = VersioningStart(position: context.position, milliseconds: context.timestamp)
         }
         replace(entry, with: record, name: name, &writer, &effects)
-        keep(.bucketChanged, of: bucket, context, &writer)
+        keepSettingsChange(of: bucket, affectsAccess: false, context, &writer)
         return .done
     }
 
@@ -163,7 +163,7 @@ extension MetadataStateMachine {
             writer.delete(key, in: KeySchema.system, removing: old.contribution)
         }
         replace(entry, with: record, name: bucket.name, &writer, &effects)
-        keep(.bucketChanged, of: bucket, context, &writer)
+        keepSettingsChange(of: bucket, affectsAccess: request.kind.affectsAccess, context, &writer)
         return .done
     }
 

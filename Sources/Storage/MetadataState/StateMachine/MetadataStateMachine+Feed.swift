@@ -71,6 +71,16 @@ extension MetadataStateMachine {
         writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)
     }
 
+    /// Once the bucket is deleted, only this record tells a lagging watcher whether its right may have changed.
+    mutating func keepSettingsChange(
+        of bucket: BucketView, affectsAccess: Bool, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) {
+        var version = ChangedVersion()
+        if keepsLastGoodCopy, !affectsAccess { version.etag = ChangeRecord.sameAccessMark }
+        keep(.bucketChanged, of: bucket, context, version: version, &writer)
+    }
+
     /// Forgets the changes before a position, alike on all replicas.
     mutating func trimChanges(
         before position: CommitPosition, _ context: ChangeContext,

@@ -19,7 +19,7 @@ extension MetadataStateMachine {
         changeControls(of: bucket.name, &writer, &effects) {
             ($0.hasLock, $0.defaultRetention) = (true, request.defaultRetention)
         }
-        keep(.bucketChanged, of: bucket, context, &writer)
+        keepSettingsChange(of: bucket, affectsAccess: false, context, &writer)
         return .done
     }
 

@@ -84,7 +84,7 @@ extension MetadataStateMachine {
         } else if let old {
             writer.delete(key, in: KeySchema.system, removing: old.contribution)
         }
-        keep(.bucketChanged, of: bucket, context, &writer)
+        keepSettingsChange(of: bucket, affectsAccess: false, context, &writer)
         return .done
     }
 }
