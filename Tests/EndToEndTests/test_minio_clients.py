@@ -169,6 +169,22 @@ def test_deleting_a_bucket_does_not_undo_its_denial_of_a_listener(own_server):
     assert next(events) == ("s3:BucketCreated:*", "end", "")
 
 
+def test_a_listener_hears_the_last_events_of_a_bucket_whose_tags_changed(server):
+    keys = make_user(server, "hears-tagged", {"Action": "s3:Listen*"})
+    tags = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
+    for name in (f"tagged-{number}" for number in range(10)):
+        assert raw(server, "PUT", f"/{name}").status == 200
+        events = Listener(server, name, ["s3:ObjectCreated:Put"], keys=keys).events()
+        # These often fit between two of the listener's reads of the feed.
+        assert raw(server, "PUT", f"/{name}/first").status == 200
+        assert raw(server, "DELETE", f"/{name}/first").status == 204
+        assert raw(server, "PUT", f"/{name}?tagging", body=tags).status < 300
+        assert raw(server, "PUT", f"/{name}/last").status == 200
+        assert raw(server, "DELETE", f"/{name}/last").status == 204
+        assert raw(server, "DELETE", f"/{name}").status == 204
+        assert [key for _, _, key in events] == ["first", "last"]
+
+
 def test_deleting_a_bucket_does_not_undo_the_public_access_block_of_its_account(own_server):
     server = own_server.start()
     account = {"x-amz-account-id": make_client(server, service="sts").get_caller_identity()["Account"]}

@@ -166,6 +166,36 @@ struct ReclaimTests {
         #expect(wrong == [])
     }
 
+    @Test("from huge values in an ordinary family, also after a downgrade", arguments: [false, true])
+    func hugeValues(isDowngraded: Bool) async throws {
+        let ordinary = ColumnFamily(index: 0, name: Self.family.name)
+        let huge = Self.noise + Self.noise + Self.noise + Self.noise
+        let values = [huge, huge, huge, [UInt8](repeating: 0, count: huge.count - 1)]
+        var store = try RocksDBStore(path: path, families: [ordinary])
+        defer { store.close() }
+        let transaction = store.makeTransaction()
+        for (number, value) in values.enumerated() { transaction.put(value, for: key(number), in: ordinary) }
+        try store.commit(transaction, durability: .buffered)
+        try store.flush()
+        store.close()
+        let blobFiles = try FileManager.default.contentsOfDirectory(atPath: path).filter { $0.hasSuffix(".blob") }
+        try #require(blobFiles.count == 3)
+
+        // A family with range deletions has no blob options, like the ordinary families of earlier releases.
+        let family = ColumnFamily(index: 0, name: ordinary.name, deletesRanges: isDowngraded)
+        var options = RocksDBOptions()
+        options.reclaimLookMilliseconds = 5
+        store = try RocksDBStore(path: path, families: [family], options: options)
+        try delete([1], from: store)
+        try await waitUntilFilesHave(atMost: 9 * mebibyte)
+        let snapshot = store.makeSnapshot()
+        let intact = try values.indices.filter { number in
+            let found = try snapshot.withValue(key(number), in: family, tier: .all) { $0.withUnsafeBytes { Array($0) } }
+            return found == values[number]
+        }
+        #expect(intact == [0, 2, 3])
+    }
+
     @Test("beside writes, checkpoints and RocksDB's own compactions", arguments: [true, false])
     func underLoad(usesWriteAheadLog: Bool) throws {
         var options = RocksDBOptions()

@@ -13,6 +13,27 @@ import Testing
         .setBucketVersioning(SetBucketVersioning(bucket: bucket, versioning: .enabled))
     }
 
+    @Test("From version 14 on, the feed tells which settings cannot affect access", arguments: [false, true])
+    func feed(isUpgraded: Bool) throws {
+        var harness = try ApplyHarness()
+        harness.keepsLastGoodCopy = isUpgraded
+        try harness.make(Sample.createBucket("b"))
+        let harmless: [MetadataChange] = [
+            Self.versioning(Sample.bucket), SetBucketTagging(bucket: Sample.bucket, tags: []).change,
+            SetBucketLock(bucket: Sample.bucket).change, Self.set(.cors, "text"), Self.set(.notification, "text"),
+        ]
+        for change in harmless {
+            try harness.make(change)
+            #expect(try harness.changes().last?.record.mayAffectBucketAccess == !isUpgraded)
+        }
+        for kind in [BucketDocumentKind.policy, .publicAccessBlock, .accessControlList, .ownershipControls] {
+            for text in ["text", ""] {
+                try harness.make(Self.set(kind, text))
+                #expect(try harness.changes().last?.record.mayAffectBucketAccess == true)
+            }
+        }
+    }
+
     @Test("A right that was decided by other documents is none")
     func rights() throws {
         var harness = try ApplyHarness()
