@@ -117,32 +117,7 @@ def test_a_watch_tells_nothing_of_another_bucket_of_the_name(server):
     use(alice, "later")
     told, end = rest_of(watch)
     # That depends on whether the node looks before the name is taken again.
-    if end != DENIED:
-        assert end == ("NOT_FOUND", "NoSuchBucket")
-        assert [change.key for change in told[:2001]] == [filler] * 2000 + ["still allowed"]
-
-
-def test_a_lagging_watch_of_a_deleted_bucket_outlasts_harmless_settings(server, store, s3, grant):
-    name, filler = "lagging-harmless", "s" * 1000
-    store.CreateBucket(bucket=name)
-    for _ in range(4):
-        store.Commit(operations=[{"put": put(name, filler)}] * 500)
-    # The watch is admitted after this policy has come and gone.
-    right = allow("s3:ListBucketVersions", name)
-    s3.put_bucket_policy(Bucket=name, Policy=policy({**right, "Effect": "Deny", "Principal": "*"}))
-    s3.delete_bucket_policy(Bucket=name)
-    watcher = grant(right)
-    watcher.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
-    watch = watcher.Watch(buckets=[name], from_oldest=True)
-    next(watch)
-    s3.put_bucket_tagging(Bucket=name, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
-    s3.put_bucket_cors(Bucket=name, CORSConfiguration={"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
-    store.SetBucketVersioning(bucket=name, versioning="SUSPENDED")
-    store.DeleteObject(bucket=name, key=filler, version_id="null")
-    store.DeleteBucket(bucket=name)
-    told, end = rest_of(watch)
-    assert [change.kind for change in told[-2:]] == [messages.Change.OBJECT_DELETED, messages.Change.BUCKET_DELETED]
-    assert end == ("NOT_FOUND", "NoSuchBucket")
+    assert end in (DENIED, ("NOT_FOUND", "NoSuchBucket"))
     assert {change.kind for change in told} <= {messages.Change.BUCKET_DELETED}
     alice.DeleteBucket(bucket=name)
 
@@ -191,12 +166,37 @@ def test_deleting_a_bucket_does_not_undo_a_revocation(server, store, s3, iam, us
     elif revoked == "bucket":
         s3.put_bucket_policy(Bucket=name, Policy=policy({**right, "Effect": "Deny", "Principal": "*"}))
     store.PutObject(**put(name, "secret"))
-    for key in (filler, "secret"):
+    for key in (filler, "still allowed", "secret"):
         store.DeleteObject(bucket=name, key=key)
     store.DeleteBucket(bucket=name)
     told, end = rest_of(watch)
     assert sum(change.key == "secret" for change in told) == (2 if revoked == "nothing" else 0)
-    assert end in (DENIED, ("NOT_FOUND", "NoSuchBucket"))
+    if end != DENIED:
+        assert end == ("NOT_FOUND", "NoSuchBucket")
+        assert [change.key for change in told[:2001]] == [filler] * 2000 + ["still allowed"]
+
+
+def test_a_lagging_watch_of_a_deleted_bucket_outlasts_harmless_settings(server, store, s3, grant):
+    name, filler = "lagging-harmless", "s" * 1000
+    store.CreateBucket(bucket=name)
+    for _ in range(4):
+        store.Commit(operations=[{"put": put(name, filler)}] * 500)
+    # The watch is admitted after this policy has come and gone.
+    right = allow("s3:ListBucketVersions", name)
+    s3.put_bucket_policy(Bucket=name, Policy=policy({**right, "Effect": "Deny", "Principal": "*"}))
+    s3.delete_bucket_policy(Bucket=name)
+    watcher = grant(right)
+    watcher.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
+    watch = watcher.Watch(buckets=[name], from_oldest=True)
+    next(watch)
+    s3.put_bucket_tagging(Bucket=name, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    s3.put_bucket_cors(Bucket=name, CORSConfiguration={"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
+    store.SetBucketVersioning(bucket=name, versioning="SUSPENDED")
+    store.DeleteObject(bucket=name, key=filler, version_id="null")
+    store.DeleteBucket(bucket=name)
+    told, end = rest_of(watch)
+    assert [change.kind for change in told[-2:]] == [messages.Change.OBJECT_DELETED, messages.Change.BUCKET_DELETED]
+    assert end == ("NOT_FOUND", "NoSuchBucket")
 
 
 @pytest.mark.parametrize("with_bodies", [False, True])
