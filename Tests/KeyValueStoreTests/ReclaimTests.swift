@@ -173,9 +173,11 @@ struct ReclaimTests {
         let values = [huge, huge, huge, [UInt8](repeating: 0, count: huge.count - 1)]
         var store = try RocksDBStore(path: path, families: [ordinary])
         defer { store.close() }
-        let transaction = store.makeTransaction()
-        for (number, value) in values.enumerated() { transaction.put(value, for: key(number), in: ordinary) }
-        try store.commit(transaction, durability: .buffered)
+        for (number, value) in values.enumerated() {
+            let transaction = store.makeTransaction()
+            transaction.put(value, for: key(number), in: ordinary)
+            try store.commit(transaction, durability: .buffered)
+        }
         try store.flush()
         store.close()
         let blobFiles = try FileManager.default.contentsOfDirectory(atPath: path).filter { $0.hasSuffix(".blob") }
