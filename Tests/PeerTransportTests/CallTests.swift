@@ -34,4 +34,22 @@ struct CallTests {
         #expect(answer == (call.isAnswered ? [3, 2, 1] : nil))
         try await node.close()
     }
+
+    @Test(
+        "A call for another disk is never carried out, and is answered only if it is authenticated", arguments: [false, true])
+    func stray(hasSecret: Bool) async throws {
+        let tls = hasSecret ? try PeerTransportTLS(secrets: Case().secrets) : nil
+        let node = TestNode(node: 1, tls: tls)
+        try await node.start()
+        try await node.run { transport in
+            transport.answerCall = { [loop = transport.eventLoop] in loop.makeSucceededFuture($0) }
+            transport.answerStrayCall = { [UInt8($0.node)] }
+        }
+        let caller = PeerCaller(
+            identity: PeerIdentity(cluster: 8, node: 2, incarnation: 20), eventLoop: node.loop,
+            settings: PeerTransportSettings(), tls: tls)
+        let contact = PeerContact(node: 1, incarnation: 11, address: node.address)
+        #expect(await caller.call(contact, [9], timeoutMilliseconds: 30_000) == (hasSecret ? [2] : nil))
+        try await node.close()
+    }
 }

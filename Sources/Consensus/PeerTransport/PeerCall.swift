@@ -111,6 +111,10 @@ extension PeerTransport {
         return answerCall != nil && call.receiverNode == identity.node
             && call.receiverIncarnation.map { $0 == identity.incarnation } ?? knowsCluster
     }
+
+    func isStray(_ call: PeerHandshake) -> Bool {
+        call.receiverNode == identity.node && (call.receiverIncarnation ?? identity.incarnation) != identity.incarnation
+    }
 }
 
 extension PeerTransportSettings {

@@ -58,6 +58,8 @@ package final class PeerTransport: @unchecked Sendable {
     private var admission: ((PeerIdentity) -> PeerRefusal?)?
     /// Answers the question of a `PeerCaller`, with a future of `eventLoop`. Nil: calls are turned away.
     package var answerCall: (([UInt8]) -> EventLoopFuture<[UInt8]>?)?
+    /// Gets the sender of a call that was meant for another disk of this node. Only an authenticated caller gets the answer.
+    package var answerStrayCall: ((PeerIdentity) -> [UInt8]?)?
     var listener: (any Channel)?
     /// Ascending by node.
     var peers: [Peer] = []
@@ -154,6 +156,7 @@ package final class PeerTransport: @unchecked Sendable {
             delegate = nil
             admission = nil
             answerCall = nil
+            answerStrayCall = nil
             timer?.cancel()
             timer = nil
             listener?.close(promise: nil)

@@ -31,6 +31,8 @@ final class IncomingConnection: ChannelInboundHandler {
     private var timeout: Scheduled<Void>?
     /// `readCompleted` is due.
     private var hasReceived = false
+    /// It waits for the question, because closing with unread bytes would reset the connection.
+    private var strayAnswer: [UInt8]?
 
     private(set) var peer = PeerIdentity(cluster: nil, node: 0, incarnation: 0)
     /// As the opening says, once it is here.
@@ -109,7 +111,8 @@ final class IncomingConnection: ChannelInboundHandler {
             if phase == .handshaking {
                 guard let hello = try reader.next(from: &input) else { return }
                 if hello.kind == .call, lane == .control {
-                    guard transport.takesCall(hello) else { return close() }
+                    if transport.isStray(hello) { strayAnswer = transport.answerStrayCall?(hello.sender) }
+                    guard transport.takesCall(hello) || strayAnswer != nil && belowTLS != nil else { return close() }
                     decoder = PeerFrameDecoder(byteCountMax: transport.settings.frameByteCountMax[lane])
                     phase = .called
                 } else {
@@ -133,7 +136,8 @@ final class IncomingConnection: ChannelInboundHandler {
     }
 
     private func answer(_ question: ByteBuffer) {
-        guard let answer = transport.answerCall?(Array(question.readableBytesView)) else { return close() }
+        let stray = strayAnswer.map { transport.eventLoop.makeSucceededFuture($0) }
+        guard let answer = stray ?? transport.answerCall?(Array(question.readableBytesView)) else { return close() }
         timeout?.cancel()
         phase = .answering
         answer.assumeIsolated().whenComplete { [self] result in
