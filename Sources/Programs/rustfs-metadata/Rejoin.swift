@@ -41,11 +41,12 @@ struct Rejoin: AsyncParsableCommand {
             LineWriter.standardError.write("rustfs-metadata: \((error as? MetadataError)?.message ?? "\(error)")")
             throw ExitCode.cannotRun
         }
-        if let path = done.listPath {
-            print("Lost changes: \(done.lostCount), listed in \(path)")
-            for line in done.firstLost { print("  \(line)") }
-            if done.lostCount > done.firstLost.count { print("  and \(done.lostCount - done.firstLost.count) more") }
-            for doubt in done.doubts { print(doubt) }
+        if let lost = done.lost {
+            print("Lost changes: \(lost.count), listed in \(lost.path)")
+            for line in lost.firstLines { print("  \(line)") }
+            if lost.count > lost.firstLines.count { print("  and \(lost.count - lost.firstLines.count) more") }
+            for doubt in lost.doubts { print(doubt) }
+            if lost.count > 0 { print("Their version ids and details are in \(lost.detailsPath)") }
             print("The old metadata is in:")
             for folder in done.setAside { print("  \(folder)") }
         }

@@ -163,7 +163,7 @@ struct PromotionOpeningTests {
             ReplicatedEngineConfiguration(node: survivor.configuration, objectDataPath: survivor.directory.path))
         var count = 0
         #expect(
-            try member.listLostChanges([made]) { count += $0.count } == [
+            try member.listLostChanges(joining: made.successor, [made]) { _ in count += 1 } == [
                 "Changes up to entry \(made.fork.index) may have been kept."
             ])
         #expect(count == 0)

@@ -48,7 +48,8 @@ public struct SitePromotion: Sendable, Hashable {
 public struct RejoinReport: Sendable, Hashable {
     /// The number of changes that the node had and the promoted cluster lacks.
     public var lostChangeCount: Int
-    /// The file that lists them, one per line, or `nil` if the node had already rejoined.
+    /// The file that lists them, one per line, or `nil` if the node had already rejoined. Beside it, a file with the extension
+    /// `.details` adds the version id and the new values of each change.
     public var lostChangesPath: String?
     /// The reasons why that list may be incomplete or too long.
     public var warnings: [String]
@@ -107,7 +108,7 @@ extension ReplicatedMetadataEngine {
         do {
             let done = try await Rejoining.run(configuration, invitation)
             return RejoinReport(
-                lostChangeCount: done.lostCount, lostChangesPath: done.listPath, warnings: done.doubts,
+                lostChangeCount: done.lost?.count ?? 0, lostChangesPath: done.lost?.path, warnings: done.lost?.doubts ?? [],
                 setAsidePaths: done.setAside)
         } catch { throw MetadataError(opening: error) }
     }

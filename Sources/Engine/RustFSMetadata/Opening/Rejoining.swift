@@ -1,28 +1,19 @@
 import Engines
 import FileAccess
-package import MetadataState
+import MetadataState
 import NIOPosix
 import Raft
 import ReplicaCore
 import Replication
-import TextFormats
 
 /// Makes a stopped node of a superseded cluster a learner of the cluster that was promoted from it. It deletes nothing, and can be
 /// repeated after a failure at any point.
 package struct Rejoining: Sendable {
-    /// The file has all of them.
-    private static let shownCountMax = 100
-
     package var node: UInt64
     package var cluster: UInt64
     package var site: String
-    /// The file that lists the lost changes. Nil: the node had rejoined already.
-    package var listPath: String?
-    package var lostCount = 0
-    /// The first lines of that file.
-    package var firstLost: [String] = []
-    /// Why the list may be incomplete or too long.
-    package var doubts: [String] = []
+    /// Nil: the node had rejoined already.
+    package var lost: LostChangeList?
     /// The folders that hold the old metadata.
     package var setAside: [String] = []
 
@@ -60,7 +51,7 @@ package struct Rejoining: Sendable {
         }
         return try await threads.runIfActive {
             var done = joined
-            try done.listLostChanges(of: former, successions, in: configuration.directory)
+            done.lost = try LostChangeList(of: former, joining: record.cluster, successions, in: configuration.directory)
             var stored = record
             // The configuration may still name the token with which the node joined the old cluster.
             if let token = try? cluster.invitation?.secret() { stored.tokenClusterID = token.cluster.rawValue }
@@ -92,55 +83,5 @@ package struct Rejoining: Sendable {
         // The server may have had its site from the command line. Another site's token must not move the node there.
         cluster.site = configured.site ?? former.recordedSite() ?? cluster.site
         return (lock, cluster, former)
-    }
-
-    private mutating func listLostChanges(of former: FormerMember, _ successions: [Succession], in directory: String) throws {
-        let (path, fileSystem) = ("\(directory)/lost-changes-\(former.cluster).tsv", POSIXFileSystem())
-        try fileSystem.removeAll(path)
-        let file = try fileSystem.open(path, .createNew)
-        var (count, first, offset) = (0, [String](), UInt64(0))
-        do {
-            doubts = try former.listLostChanges(successions) { changes in
-                let lines = changes.map { Self.line(of: $0.record) }
-                let bytes = Array(lines.map { $0 + "\n" }.joined().utf8)
-                try file.write(bytes, at: offset)
-                offset += UInt64(bytes.count)
-                count += lines.count
-                first += lines.prefix(Self.shownCountMax - first.count)
-            }
-        } catch let error as FileSystemError {
-            throw error
-        } catch {
-            // Whatever took the site down may have damaged its metadata. Its bodies are still worth having.
-            doubts = ["The list is incomplete, because the old metadata cannot be read: \(error)"]
-        }
-        try file.synchronize()
-        try fileSystem.synchronizeDirectory(directory)
-        (listPath, lostCount, firstLost) = (path, count, first)
-    }
-
-    private static func line(of change: ChangeRecord) -> String {
-        let fields: [String] = [
-            ISODate.text(milliseconds: change.timestamp), change.kind.name, change.bucket, PathEscape.encode(change.key),
-            "\(change.size)",
-        ]
-        return fields.joined(separator: "\t")
-    }
-}
-
-extension ChangeRecord.Kind {
-    /// What operators see.
-    package var name: String {
-        switch self {
-        case .objectCreated: "object-created"
-        case .objectDeleted: "object-deleted"
-        case .deleteMarkerCreated: "delete-marker-created"
-        case .tagsChanged: "tags-changed"
-        case .accessControlListChanged: "acl-changed"
-        case .metadataChanged: "metadata-changed"
-        case .bucketCreated: "bucket-created"
-        case .bucketDeleted: "bucket-deleted"
-        case .bucketChanged: "bucket-changed"
-        }
     }
 }
