@@ -185,8 +185,9 @@ package final class BackupExporter: Sendable {
         var claim: StateClaim?
         do throws(BackupError) {
             let (snapshot, created) = (exported.snapshot, clock())
-            claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) in
-                request.skipsClaim ? nil : try StateClaim.of(snapshot, created: created, source.outside.settings)
+            claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) -> StateClaim? in
+                guard let outside = source.outside, !request.skipsClaim else { return nil }
+                return try StateClaim.of(snapshot, created: created, outside.settings)
             }
             let skipsLost = request.withData && request.skipsLost
             let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
@@ -203,8 +204,8 @@ package final class BackupExporter: Sendable {
         } catch { result = .failure(error) }
         if (try? result.get())?.header.outside?.claim == nil {
             await claim?.drop(logger)
-        } else {
-            claim?.note(in: source.outside)
+        } else if let outside = source.outside {
+            claim?.note(in: outside)
         }
         _ = await threads.runBlocking { [exported] in exported.remove() }
         return try result.get()

@@ -16,19 +16,20 @@ package struct BackupSource: Sendable {
     package var fileSystem: any FileSystem
     /// The engine's own files.
     package var bodies: any BodyStore
-    let outside: OutsideBodyStore
+    /// Nil: no engine runs on the state, so no body moves.
+    let outside: OutsideBodyStore?
     /// The cluster that a state belongs to; nil: none.
     package var cluster: @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
 
     package init(
-        keyValuePath: String, fileSystem: any FileSystem, bodies: OutsideBodyStore,
+        keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore,
         store: @escaping @Sendable () throws(Closed) -> RocksDBStore,
         cluster: @escaping @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
     ) {
         self.keyValuePath = keyValuePath
         self.fileSystem = fileSystem
-        self.bodies = bodies.local
-        outside = bodies
+        outside = bodies as? OutsideBodyStore
+        self.bodies = outside?.local ?? bodies
         self.store = store
         self.cluster = cluster
     }
@@ -54,7 +55,8 @@ package struct BackupSource: Sendable {
                 } catch {
                     guard error.isLoss else { throw BackupError(error) }
                     // Unlike a request, this must not wait for a leader or for the applier.
-                    guard let moved = try? await outside.location(of: body.id, .eventual)?.copy, moved != source else {
+                    guard let outside, let moved = try? await outside.location(of: body.id, .eventual)?.copy, moved != source
+                    else {
                         throw .body(body, error.reported)
                     }
                     (reader, source) = (outside.makeReader(of: moved), moved)

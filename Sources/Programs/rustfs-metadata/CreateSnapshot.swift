@@ -2,17 +2,22 @@ import AdminDocuments
 import ArgumentParser
 import Backup
 import Engines
+import FileAccess
 import Foundation
+import Raft
+import ReplicaCore
+import Replication
 import RustFSMetadata
 import Telemetry
 
-/// `rustfs-metadata snapshot create`. Unlike a copy of the directory, the file has a claim on its outside bodies.
+/// `rustfs-metadata snapshot create`. Unlike a copy of the directory, a single node's file has a claim on its outside bodies.
 struct CreateSnapshot: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Write the state of a stopped single node to a snapshot file.",
+        commandName: "create", abstract: "Write the state of a stopped node, or one that was set aside, to a snapshot file.",
         discussion: """
-            Run it as the server's user. It opens the directory as a server would, but serves nothing and deletes nothing from \
-            outside stores. For a running server or a member of a cluster, use `rustfs-admin metadata snapshot create`.
+            Run it as the server's user. It serves nothing and deletes nothing from outside stores. The file of a \
+            cluster's member includes its whole log and has no claim: see docs/operations/lost-writes.md. To back up a running \
+            server, use `rustfs-admin metadata snapshot create`.
 
             Exit codes: 0 written, 1 failed, 64 invalid command line, 78 invalid configuration.
             """)
@@ -32,39 +37,66 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
+    @Flag(help: "With --with-data: list the objects whose bodies are missing or damaged, and save the rest.")
+    var skipLost = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Save this state, which a promotion or `rejoin` has set aside. The node may be running.", valueName: "superseded-…")
+    )
+    var setAside: String?
+
+    func validate() throws {
+        if skipLost, !withData { throw ValidationError("--skip-lost needs --with-data") }
+    }
+
+    private var program: String { "rustfs-metadata \(Version.ofBuild)" }
+
+    private var request: BackupRequest {
+        var request = BackupRequest(path: AbsolutePath.of(path), withData: withData)
+        (request.skipsClaim, request.skipsLost) = (withoutClaim, skipLost)
+        // A running node shares the disks.
+        if setAside == nil { request.bytesPerSecond = .max }
+        return request
+    }
+
     mutating func run() async throws {
         let configuration = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
-        // Opening would create an empty state, and a mistyped path would yield an empty backup.
-        guard configuration.cluster == nil, FileManager.default.fileExists(atPath: "\(configuration.paths.keyValue)/CURRENT")
-        else {
-            throw refusal(of: configuration)
-        }
         do {
-            for line in BackupReport(try await write(configuration), isVerified: true).lines { print(line) }
-        } catch EngineOpeningError.belongsToCluster {
-            throw refusal(of: configuration)
+            let (file, notes) = try await write(configuration)
+            for line in BackupReport(file, isVerified: true).lines { print(line) }
+            for object in file.lost { print(LostObjectDocument(object).line) }
+            for note in notes { print(note) }
         } catch {
             LineWriter.standardError.write("rustfs-metadata: \(error)")
             throw ExitCode.cannotRun
         }
     }
 
-    private func refusal(of configuration: EngineConfiguration) -> ExitCode {
-        LineWriter.standardError.write(
-            "rustfs-metadata: \(configuration.directory) is not the data directory of a single node. For a member of a cluster, start it and run `rustfs-admin metadata snapshot create`."
-        )
-        return .cannotRun
+    private func write(_ configuration: EngineConfiguration) async throws -> (file: BackupFile, notes: [String]) {
+        let (directory, paths) = (configuration.directory, configuration.paths)
+        if let member = try NodeIdentityFile(dataDirectory: directory, fileSystem: POSIXFileSystem()).load() {
+            let node = RaftNodeConfiguration(
+                nodeID: member.identity.node, nodes: [], listenHost: "", listenPort: 0, dataDirectory: directory,
+                logDirectory: paths.log, statePaths: StateStorage.Paths(keyValue: paths.keyValue, snapshots: paths.snapshots),
+                logger: configuration.logger)
+            // `rejoin` prints whole paths.
+            let shelf = setAside.map { String($0.split(separator: "/").last ?? "") }
+            return try await FormerStateExport(node, bodiesPath: paths.objectData).run(request, shelf: shelf, program: program)
+        }
+        // Opening would create an empty state, and a mistyped path would yield an empty backup.
+        let isSingle = configuration.cluster == nil && setAside == nil
+        guard isSingle, FileManager.default.fileExists(atPath: "\(paths.keyValue)/CURRENT") else {
+            throw ValidationError("\(directory) is not the data directory of a \(isSingle ? "single" : "cluster") node.")
+        }
+        return (try await write(single: configuration), [])
     }
 
-    private func write(_ configuration: EngineConfiguration) async throws -> BackupFile {
+    private func write(single configuration: EngineConfiguration) async throws -> BackupFile {
         let lock = try EngineOpening.lock(configuration)
         defer { withExtendedLifetime(lock) {} }
         let engine = try await EngineOpening.local(configuration)
-        let exporter = BackupExporter(
-            engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: configuration.logger)
-        var request = BackupRequest(path: AbsolutePath.of(path), withData: withData)
-        request.skipsClaim = withoutClaim
-        request.bytesPerSecond = .max
+        let exporter = BackupExporter(engine.backupSource, program: program, logger: configuration.logger)
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) { result = .success(try await exporter.create(request)) } catch { result = .failure(error) }
         await engine.close()

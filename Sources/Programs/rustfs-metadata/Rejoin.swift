@@ -49,6 +49,9 @@ struct Rejoin: AsyncParsableCommand {
             if lost.count > 0 { print("Their version ids and details are in \(lost.detailsPath)") }
             print("The old metadata is in:")
             for folder in done.setAside { print("  \(folder)") }
+            if lost.count > 0, let name = done.setAside.first?.split(separator: "/").last {
+                print("To fetch the lost writes, use `rustfs-metadata snapshot create --with-data --set-aside \(name)`.")
+            }
         }
         print("Node \(done.node) has joined cluster \(done.cluster) in site \(done.site). Start the server as before.")
     }

@@ -5,6 +5,15 @@ import Logging
 /// After a promotion, a node's orphans may be all that is left of lost writes. Each gets a second name in `set-aside`, which only
 /// an operator removes. The first name stays, because an upload in progress looks like an orphan too.
 extension ObjectDataStore {
+    /// A folder in the root with links to the bodies of a former state, while that is written to a snapshot file.
+    package static let formerBodiesName = "former-bodies"
+
+    /// Where a body of a former state may be. A running node sets it aside before it deletes it, so look in this order.
+    package static func formerPaths(of id: BodyID, in root: String) -> [String] {
+        let layout = StoreLayout(root: root)
+        return [layout.body(id), layout.aside.body(id)]
+    }
+
     /// Until `setAside`, every body is set aside before it is deleted. Call it while no keeper runs on the old state. Blocks.
     package static func keepOrphans(in root: String, fileSystem: any FileSystem) throws(FileSystemError) {
         _ = try fileSystem.open(StoreLayout(root: root).keep, .createIfMissing)

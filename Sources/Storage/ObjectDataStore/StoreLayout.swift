@@ -27,7 +27,7 @@ struct StoreLayout: Sendable {
     /// What else lies in the root, with the files by which the node knows its directories (docs/formats/identity.md).
     static let rootNames: Set<String> = [
         "START", "tmp", "START.new", "HELD", "SWEEP", "REPLACED", "REPLACED.new", "EXPLAINED", "EXPLAINED.new", "MARK",
-        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new", "KEEP", "set-aside",
+        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new", "KEEP", "set-aside", ObjectDataStore.formerBodiesName,
     ]
 
     func temporary(_ name: TemporaryName) -> String { "\(temporaryDirectory)/\(name)" }

@@ -5,13 +5,22 @@ import ReplicaCore
 /// Where a node keeps the metadata of a cluster that it has left: a folder of one name in `kv_path`, `log_dir` and `snapshot_dir`.
 /// Files are only renamed, each on its own disk. Every call blocks, and continues where a crash has interrupted it.
 struct Shelf {
+    static let prefix = "superseded-"
+
     let name: String
     private let configuration: RaftNodeConfiguration
 
     /// - Parameter number: tells apart the times that the node has left this cluster.
     init(of cluster: ClusterID, number: UInt64, _ configuration: RaftNodeConfiguration) {
-        name = "superseded-\(cluster)-\(number)"
+        name = "\(Self.prefix)\(cluster)-\(number)"
         self.configuration = configuration
+    }
+
+    /// Those that are whole. Each has a log, and all but a founder's have a store.
+    static func names(_ configuration: RaftNodeConfiguration) throws(FileSystemError) -> [String] {
+        try configuration.fileSystem.list(configuration.logDirectory).filter {
+            $0.hasPrefix(prefix) && !$0.hasSuffix(".partial")
+        }.sorted()
     }
 
     private var fileSystem: any FileSystem { configuration.fileSystem }

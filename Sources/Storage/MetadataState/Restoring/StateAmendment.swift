@@ -14,6 +14,9 @@ package enum StateAmendment: Sendable {
     case keep(AccessChange)
     /// Begins the new lineage, with ancestors only in these stores. A restore through the log needs `ClusterVersion.lastGoodCopy`.
     case fork(OutsideID, claimed: Set<String>)
+    /// Moves a state whose last entries may never have been committed to a lineage of its own. A claim on those entries would look
+    /// like a clone's to a cluster that goes on without them, and would stop its collector.
+    case branch(OutsideID, committed: UInt64)
 
     /// The last amendment. Nil if `beginLineage` does the same: it assumes a claim in exactly the stores that have live copies.
     package static func forking(_ state: OutsideState?, to lineage: OutsideID, claimed: Set<String>) -> StateAmendment? {
@@ -89,6 +92,11 @@ extension MetadataStateMachine {
                 let operation = MetadataOperation(opID: 0, timestamp: 0, change: request.change)
                 _ = try changeAccess(request, ChangeContext(operation, index, 0), &writer, &effects)
             case .fork(let lineage, let claimed): outside?.lineages.fork(to: lineage, at: index, stores: Array(claimed))
+            case .branch(let lineage, let committed):
+                guard let state = outside else { break }
+                // A horizon is committed too, and a claim below it would be refused.
+                let shared = state.stores.reduce(committed) { max($0, state.lineages[store: $1.name].horizon) }
+                outside?.lineages.fork(to: lineage, at: shared, stores: state.stores.map(\.name))
             case .finishPartTasks:
                 try startMeter(in: nil, &writer)
                 _ = try tidyParts(.run(tasks), amendmentContext, &writer, &effects)
