@@ -1547,6 +1547,17 @@ components:
               duty: { type: string, enum: [voter, spare, standby, reader] }
               draining: { type: boolean }
               slow: { type: boolean }
+              can_take_over: { type: boolean, description: It lacks nothing that the voters have. Absent for readers. }
+              lacks:
+                type: array
+                description: What it would need to serve everything as a voter. docs/operations/takeover.md lists the codes.
+                items:
+                  type: object
+                  required: [code, message]
+                  additionalProperties: false
+                  properties:
+                    code: { type: string }
+                    message: { type: string }
               round_trip_ms: { type: integer }
               connection_error: { type: string, description: Why the responding node has no connection to this member. }
               problems:
@@ -1706,6 +1717,8 @@ components:
         lag_ms: { type: integer, description: "Of the responding voter or learner that is least behind. Absent if this node hears no leader." }
         round_trip_ms: { type: integer, description: "From this node to the nearest other node of the site." }
         bodies_missing: { type: integer, description: "Of the voter or learner that lacks the fewest." }
+        can_take_over: { type: boolean, description: "It leads, or could take over now. Absent if it has only readers, or this node hears no leader." }
+        lacks: { type: array, items: { type: string }, description: "What its members lack, in sentences." }
     Sites:
       type: object
       required: [node_id, sites]

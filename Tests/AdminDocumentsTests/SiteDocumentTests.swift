@@ -26,6 +26,20 @@ struct SiteDocumentTests {
         #expect(SiteDocument.all(of: nodes + [leader], plan: nil).map(\.lagMs) == [nil, nil])
     }
 
+    @Test(
+        "A site can take over with one able member for each voter, or with all that it has",
+        arguments: [([true], true), ([true, false], false), ([true, false, true], true)])
+    func takeover(members: [Bool], expected: Bool) {
+        var nodes = [node(1, "east", .voter), node(2, "east", .voter), node(3, "west", .reader)]
+        for isAble in members {
+            nodes.append(node(UInt64(nodes.count + 1), "west", .standby))
+            nodes[nodes.count - 1].canTakeOver = isAble
+        }
+        #expect(SiteDocument.all(of: nodes, plan: nil)[1].canTakeOver == nil)
+        nodes[0].role = "leader"
+        #expect(SiteDocument.all(of: nodes, plan: nil)[1].canTakeOver == expected)
+    }
+
     @Test("Readers make a site neither silent nor alive")
     func silence() {
         let nodes = [

@@ -433,6 +433,20 @@ groups:
             Promoting it now would lose the writes of that time. Check the link and the site's disks.
             See docs/operations/sites.md
 
+      - alert: MetadataSiteCannotTakeOver
+        expr: >-
+          max by (job, site) (rustfs_metadata_site_can_take_over{job="rustfs-metadata"}
+          and on (job, instance) rustfs_metadata_raft_is_leader{job="rustfs-metadata"} == 1
+          unless on (job, instance, site) rustfs_metadata_site_silent{job="rustfs-metadata"} == 1) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Site {{ $labels.site }} cannot take over"
+          description: >-
+            If the leader's site were lost now, this one could not serve everything. `rustfs-admin site status` says what it lacks.
+            See docs/operations/takeover.md
+
       - alert: MetadataSiteSilent
         expr: >-
           max by (job, site) (rustfs_metadata_site_silent{job="rustfs-metadata"}

@@ -18,6 +18,25 @@ tests:
               description: >-
                 Promoting it now would lose the writes of that time. Check the link and the site's disks.
                 See docs/operations/sites.md
+  - name: a site that cannot take over is reported, unless it is silent
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_raft_is_leader{job="rustfs-metadata", instance="a"}', values: '1x99'}
+      - {series: 'rustfs_metadata_site_can_take_over{job="rustfs-metadata", instance="a", site="east"}', values: '1x9'}
+      - {series: 'rustfs_metadata_site_can_take_over{job="rustfs-metadata", instance="a", site="west"}', values: '1 0x9'}
+      - {series: 'rustfs_metadata_site_can_take_over{job="rustfs-metadata", instance="a", site="north"}', values: '0x9'}
+      - {series: 'rustfs_metadata_site_silent{job="rustfs-metadata", instance="a", site="north"}', values: '1x9'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: MetadataSiteCannotTakeOver}
+      - eval_time: 7m
+        alertname: MetadataSiteCannotTakeOver
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, site: west, severity: warning}
+            exp_annotations:
+              summary: Site west cannot take over
+              description: >-
+                If the leader's site were lost now, this one could not serve everything. `rustfs-admin site status` says what it lacks.
+                See docs/operations/takeover.md
   - name: when a link is cut, only the leader's view counts
     interval: 1m
     input_series:

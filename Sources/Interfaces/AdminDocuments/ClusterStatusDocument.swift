@@ -47,6 +47,10 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var slow: Bool?
         /// From the node that answers.
         package var roundTripMs: UInt64?
+        /// What it would need to serve everything as a voter. Nil: nothing.
+        package var lacks: [Problem]?
+        /// It lacks nothing that the voters have. Nil for readers.
+        package var canTakeOver: Bool?
 
         package init(
             id: UInt64, address: String, role: String, status: String, appliedIndex: UInt64?, lagEntries: UInt64?,

@@ -16,6 +16,10 @@ package struct SiteDocument: Codable, Sendable, Equatable {
     package var roundTripMs: UInt64?
     /// Of the member that lacks the fewest.
     package var bodiesMissing: UInt64?
+    /// It has the leader, or enough members that could take over. Nil: it has only readers, or no leader is heard.
+    package var canTakeOver: Bool?
+    /// What its members lack, in sentences. Nil: nothing.
+    package var lacks: [String]?
 
     package init(name: String) {
         self.name = name
@@ -41,6 +45,12 @@ extension SiteDocument {
             site.lagMs = isLagKnown ? living.compactMap(\.lagMs).min() : nil
             site.roundTripMs = own.filter(\.isAlive).compactMap(\.roundTripMs).min()
             site.bodiesMissing = living.compactMap(\.bodiesMissing).min()
+            let answers = own.compactMap(\.canTakeOver)
+            // A site with fewer members than there are voters can still be promoted.
+            let needed = min(answers.count, nodes.count { $0.duty == .voter })
+            if isLagKnown, !answers.isEmpty { site.canTakeOver = site.hasLeader || answers.count(where: { $0 }) >= needed }
+            let lacks = own.flatMap { $0.lacks ?? [] }.map(\.message)
+            site.lacks = lacks.isEmpty ? nil : lacks
             return site
         }
     }

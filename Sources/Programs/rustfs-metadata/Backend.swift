@@ -12,6 +12,7 @@ import MetadataState
 import NIOCore
 import NIOPosix
 import Notifications
+import ReplicaCore
 import Replication
 import S3API
 import ServerSettings
@@ -62,6 +63,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         loops: MultiThreadedEventLoopGroup, metrics: PrometheusMetricsFactory, logger: Logger
     ) {
         self.engine = engine
+        (engine as? ReplicatedEngine)?.node.report(.check, among: .check)
         exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
         hashingThreads = NIOThreadPool(numberOfThreads: System.coreCount)
         hashingThreads.start()

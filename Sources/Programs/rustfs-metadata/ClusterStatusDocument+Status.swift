@@ -54,6 +54,11 @@ extension ClusterStatusDocument {
             nodes[place].duty = peer.role == .learner ? learnerDuty : .voter
             nodes[place].site = profile.site
             nodes[place].zone = profile.zone.isEmpty ? nil : profile.zone
+            let lacks = zip(peer.lacks.all, peer.lacks.sentences(about: NodeID(peer.id))).map {
+                Problem(code: $0.code, message: $1)
+            }
+            nodes[place].lacks = lacks.isEmpty ? nil : lacks
+            nodes[place].canTakeOver = profile.role == .reader ? nil : peer.obstacles.isEmpty
             nodes[place].draining = peer.isDraining ? true : nil
             nodes[place].slow = peer.isMarkedSlow ? true : nil
             nodes[place].roundTripMs = peer.id == status.node ? nil : peer.roundTripMilliseconds

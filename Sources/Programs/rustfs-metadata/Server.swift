@@ -204,7 +204,10 @@ private struct Node: Service {
                 await bootstrap.run()
             }
             let keyWatch = Task { await MasterSecrets.watch(backend.s3Handler.iam, of: backend.engine, server.metrics, logger) }
-            let storeWatch = Task { await backend.engine.reportMissingStores() }
+            let supplyWatch = Task {
+                guard let engine = backend.engine as? ReplicatedEngine else { return }
+                await SupplyWatch(engine: engine, keys: backend.keys, logger: logger).run()
+            }
             let retention = Task {
                 await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
             }
@@ -218,7 +221,7 @@ private struct Node: Service {
             let notification = Task { await notifier.run(EventTargets(configuration).all) }
             defer {
                 for task in [
-                    sampling, retention, expiry, coordination, notification, creation, keyWatch, storeWatch, renewal, watch,
+                    sampling, retention, expiry, coordination, notification, creation, keyWatch, supplyWatch, renewal, watch,
                 ] {
                     task.cancel()
                 }

@@ -39,6 +39,9 @@ extension ClusterStatusDocument {
             samples.append(
                 .gauge("site_nodes", "Nodes of the site that respond.", count, labels: labels + [("duty", duty.rawValue)]))
         }
+        if let isAble = site.canTakeOver {
+            samples.append(.flag("site_can_take_over", "1 if the site leads, or could take over now.", isAble, labels: labels))
+        }
         if let lag = site.lagMs {
             samples.append(
                 .gauge("site_lag_seconds", "Lag of the site's member that is least behind.", Double(lag) / 1000, labels: labels)

@@ -42,6 +42,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let sites = ClusterVersion(13)
     /// Nothing unreadable replaces something readable, and a version keeps the time of its write beside one that a client supplied.
     package static let lastGoodCopy = ClusterVersion(14)
+    /// Members tell each other what they lack to take over.
+    package static let takeover = ClusterVersion(14)
     /// Each entry has a bounded cost, and all replicated state has an owner and a bound.
     package static let tenants = ClusterVersion(14)
     /// What this build knows.

@@ -77,6 +77,7 @@ struct Autopilot: Sendable {
             node.slowFor = local.slowMilliseconds(of: id)
             node.unhealthyFor = watch.unhealthySince.map { now.milliseconds(since: $0) }
             node.hasBodies = local.keepsUpWithBodies(id)
+            node.obstacles = local.obstacles(for: id, at: now).subtracting([.contact, .log, .bodies])
             node.isDraining = local.isDraining(id)
             situation.nodes.append(node)
         }

@@ -8,7 +8,7 @@ extension Situation {
     var spares: [Node] {
         nodes.filter { node in
             guard !node.isVoter, node.profile.role == .member else { return false }
-            return node.healthyFor != nil && node.hasBodies && !node.isDraining
+            return node.healthyFor != nil && node.hasBodies && node.obstacles.isEmpty && !node.isDraining
         }
     }
 
@@ -58,7 +58,7 @@ extension Situation {
         var reason = describeSilence(of: dead)
         guard let spare = candidates.min(by: { rank($0) < rank($1) }) else {
             let lack = isSiteShort ? "site \(site) has no healthy spare with all bodies" : "no spare fits the plan"
-            return Advice(patience > 0 ? .waiting : .blocked, "\(reason), and \(lack)")
+            return Advice(patience > 0 ? .waiting : .blocked, "\(reason), and \(lack)\(describeObstacle(in: site))")
         }
         let wait = rank(spare).wait
         if wait > patience, wait == spacing {
@@ -68,6 +68,12 @@ extension Situation {
         }
         let step = Step.setVoters((rest + [spare]).map(\.id).sorted())
         return Advice(step, .replace, "replace node \(dead.id) with node \(spare.id)", because: reason, wait: wait)
+    }
+
+    /// Why a spare that looks healthy is not used, as the end of a reason.
+    private func describeObstacle(in site: String) -> String {
+        let learners = nodes.filter { !$0.isVoter && $0.profile.role == .member && $0.profile.site == site }
+        return learners.compactMap { $0.obstacles.reason(about: $0.id) }.first.map { "; \($0)" } ?? ""
     }
 
     /// Goes all the way in one change, because a layout in between may be worse than both ends.
@@ -80,7 +86,7 @@ extension Situation {
                 let ranks = candidates.map { (instability(of: $0, plan), neighborCount(of: $0, among: next)) }
                 guard let best = ranks.indices.min(by: { ranks[$0] < ranks[$1] }) else {
                     let lacking = Phrase.count(shortfall(in: site, among: next, plan), "more healthy spare")
-                    return Advice(.blocked, "site \(site) needs \(lacking) with all bodies")
+                    return Advice(.blocked, "site \(site) needs \(lacking) with all bodies\(describeObstacle(in: site))")
                 }
                 next.append(candidates[best])
                 promoted.append(candidates[best])

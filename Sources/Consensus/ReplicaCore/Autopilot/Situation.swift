@@ -13,6 +13,8 @@ package struct Situation: Sendable {
         package var unhealthyFor: UInt64?
         package var slowFor: UInt64?
         package var hasBodies = true
+        /// What else keeps it from taking over.
+        package var obstacles: Lacks = []
         package var isDraining = false
 
         package init(_ id: NodeID, _ profile: MemberProfile, isVoter: Bool) {

@@ -70,6 +70,9 @@ struct MemberClocks: Sendable {
         samples.first { $0.node == node && now.milliseconds(since: $0.askedAt) <= ageMax }?.span(at: now)
     }
 
+    /// When the newest request that the node has answered was sent.
+    func askedAt(of node: NodeID) -> ClockReading? { samples.first { $0.node == node }?.askedAt }
+
     /// The node's clock said so at some moment from `askedAt` until now.
     mutating func take(_ milliseconds: UInt64, of node: NodeID, askedAt: ClockReading, at now: ClockReading) {
         let reading = Int64(min(milliseconds, Self.millisecondsMax))

@@ -52,9 +52,12 @@ extension LocalNode {
         var chosen: [NodeID] = []
         while chosen.count < current.count {
             let ranks = candidates.map { node -> (Int, Int, Int) in
-                let isFit = status(of: node, at: now) == .healthy && keepsUpWithBodies(node) && !isDraining(node)
+                let isFit = status(of: node, at: now) == .healthy && !isDraining(node)
+                let lacks = obstacles(for: node, at: now)
+                // Waiting helps only with these.
+                let flaw = lacks.isSubset(of: [.log, .bodies, .check]) ? (lacks.isEmpty && isFit ? 0 : 1) : 2
                 let neighborCount = chosen.count { topology.profile(of: $0) == topology.profile(of: node) }
-                return (current.hasSorted(node) ? 0 : 1, isFit ? 0 : 1, neighborCount)
+                return (current.hasSorted(node) ? 0 : 1, flaw, neighborCount)
             }
             guard let best = ranks.indices.min(by: { ranks[$0] < ranks[$1] }) else {
                 throw .because(.conflict, "cannot switch: there is no response from \(Phrase.nodes(silent)) in site \(site)")

@@ -206,7 +206,7 @@ struct Membership: Sendable {
                 ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
         case .changeAddress(let member):
             return propose([MembershipStep(.update, member.node)], members: [member], operation, &local) { .changing($0) }
-        case .voters(let voters): return awaitSpares(among: voters, operation, local) ?? setVoters(voters, operation, &local)
+        case .voters(let voters): return awaitSpares(among: voters, operation, &local) ?? setVoters(voters, operation, &local)
         case .add(let node):
             return awaitLearner(node, operation, &local)
                 ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
@@ -253,8 +253,10 @@ struct Membership: Sendable {
 
     /// The learners have been members for a while, so they get only one step's time, and stay members if they fail.
     ///
-    /// - Returns: nil if all that are to get a vote have the log and the bodies.
-    private func awaitSpares(among voters: [NodeID], _ operation: MembershipOperation, _ local: LocalNode) -> Move? {
+    /// - Returns: nil if all that are to get a vote could take over, and have just answered.
+    private mutating func awaitSpares(among voters: [NodeID], _ operation: MembershipOperation, _ local: inout LocalNode)
+        -> Move?
+    {
         if operation.isTentative {
             // What the autopilot decided by may have changed since.
             let silentCount = local.core.configuration.voters.count { !local.isHeard($0) }
@@ -264,18 +266,30 @@ struct Membership: Sendable {
         for node in voters where !local.core.configuration.hasVoter(node) {
             guard local.core.configuration.learners.hasSorted(node) else { return .finish(.refused(.notMember(node))) }
             if let refusal = local.objection(toVoter: node) { return .finish(.refused(refusal)) }
-            let bodies = local.bodyReport(of: node) ?? .unknown
-            if !local.isHeard(node) {
-                obstacle = "node \(node) is not responding"
-            } else if !bodies.holdsAll(upTo: operation.bodiesIndex) {
-                let missing = bodies.missingCount(upTo: operation.bodiesIndex)
-                obstacle =
-                    missing.map { "node \(node) lacks \($0) of the bodies" } ?? "node \(node) has not confirmed its bodies"
-            } else if !local.hasLog(node), obstacle == nil {
-                obstacle = "node \(node) has not caught up with the log"
+            let lacks = local.obstacles(for: node, upTo: operation.bodiesIndex, at: local.now)
+            if lacks.contains(.bodies), let count = local.bodyReport(of: node)?.missingCount(upTo: operation.bodiesIndex) {
+                obstacle = "node \(node) lacks \(count) of the bodies"
+            } else if lacks != .log || obstacle == nil {
+                obstacle = lacks.reason(about: node) ?? obstacle
             }
         }
+        if obstacle == nil {
+            obstacle = callRoll(of: voters, &local).flatMap { Lacks.contact.reason(about: $0) }
+        } else if let at = operation.rollCalledAt, local.now.milliseconds(since: at) > local.settings.retryMilliseconds {
+            self.operation?.rollCalledAt = nil
+        }
         return obstacle.map { wait(operation, or: .refused(.because(.conflict, "the voters were not changed: \($0)")), local) }
+    }
+
+    /// The joint configuration commits nothing without the new voters, so the last step before it is to ask them.
+    ///
+    /// - Returns: one that has not answered yet. The regular requests for clocks make up for a lost one.
+    private mutating func callRoll(of voters: [NodeID], _ local: inout LocalNode) -> NodeID? {
+        let learners = voters.filter { !local.core.configuration.hasVoter($0) }
+        if let since = operation?.rollCalledAt { return learners.first { !local.hasAnswered($0, since: since) } }
+        operation?.rollCalledAt = local.now
+        for node in learners { local.askForClock(of: node) }
+        return learners.first
     }
 
     /// A leader that loses its vote leads until the joint configuration ends, and then hands over.

@@ -12,6 +12,7 @@ struct OwnHealth: Sendable {
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
     var reported: NodeProblems = []
+    var lacks: Lacks = []
     var hasLostBodies = false
     var timings = NodeTimings()
     var timedAt = ClockReading.zero
@@ -53,6 +54,7 @@ extension LocalNode {
             }
             if peers.own.isMasterKeyMissing { found.insert(.masterKeyMissing) }
             if peers.own.isOutsideStoreMissing { found.insert(.outsideStoreMissing) }
+            if version >= .takeover { found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue)) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {
@@ -111,6 +113,7 @@ extension LocalNode {
         case .ownAddress(let address): if address.count <= Member.addressByteCountMax { peers.own.configuredAddress = address }
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
+        case .lacks(let found, let examined): peers.own.lacks = peers.own.lacks.subtracting(examined).union(found)
         case .lostBodies(let exist): peers.own.hasLostBodies = exist
         case .noConnection(let node): searchAddress(of: node)
         case .timings(let timings):

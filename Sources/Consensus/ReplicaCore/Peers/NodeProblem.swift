@@ -60,7 +60,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     var isOftenBrief: Bool { [.silent, .behind, .noLeader].contains(self) }
 }
 
-/// A set of problems. Bits that this build does not know are kept, and mean nothing.
+/// A set of problems. Other bits are kept, such as those of `Lacks`, which begin at 16.
 package struct NodeProblems: Hashable, Sendable, ExpressibleByArrayLiteral {
     package private(set) var rawValue: UInt32
 
@@ -89,6 +89,8 @@ package enum HealthObservation: Hashable, Sendable {
     case masterKey(isMissing: Bool)
     /// Whether the state needs an outside store that this node's configuration lacks.
     case outsideStore(isMissing: Bool)
+    /// What this node lacks, of the things that were looked at.
+    case lacks(Lacks, among: Lacks)
     /// Whether the state has bodies that a promotion has marked as lost.
     case lostBodies(exist: Bool)
     /// A message to the node was dropped because no connection to it is open.

@@ -138,6 +138,12 @@ package final class OutsideBodyStore: BodyStore {
         return needed.filter { name in !stores.contains { $0.name == name } }
     }
 
+    /// Whether a store that the state needs has a problem on this node.
+    package var isNeededStoreFailing: Bool {
+        let needed = (try? publication.view())?.outside?.neededStores ?? []
+        return stores.contains { needed.contains($0.name) && $0.figures.problem != nil }
+    }
+
     package var figures: OutsideFigures {
         var figures = OutsideFigures(stores: stores.map(\.figures), unconfiguredStores: missingStores())
         figures.bufferedByteCount = stores.reduce(0) { $0 + $1.uploads.byteCount }

@@ -4,12 +4,37 @@ import Raft
 import ReplicaCore
 import Synchronization
 
-/// Members ask each other whether their keyrings have a key. See "Calls" in docs/formats/peer-frames.md.
+/// Members ask each other about their encryption keys. See "Calls" in docs/formats/peer-frames.md.
 extension ReplicatedEngine {
     private static let keyCallMilliseconds: Int64 = 2000
 
     /// - Parameter hasKey: gets a fingerprint. Nil: it cannot tell.
     package func answerKeyCalls(_ hasKey: @escaping @Sendable (String) async -> Bool?) { node.hasKey.withLock { $0 = hasKey } }
+
+    /// Whether the cluster has a spare or a second site, and this node is no reader. Nil: it does not know the members yet.
+    package func needsKeyCheck() async -> Bool? {
+        try? await node.loop.submit { [node] () -> Bool? in
+            let (configuration, topology) = (node.replica.local.core.configuration, node.replica.local.topology)
+            guard configuration.members.contains(node.identity.node) else { return nil }
+            let own = topology.profile(of: node.identity.node)
+            return own.role == .member
+                && node.replica.local.fullMembers.contains {
+                    !configuration.hasVoter($0) || topology.profile(of: $0).site != own.site
+                }
+        }.get()
+    }
+
+    /// Sets this node's answer to `leadersKeySamples`. Nil: it gives none.
+    package func offer(keySamples: [UInt8]?) { node.keySamples.withLock { $0 = keySamples } }
+
+    /// Nil: there is no answer.
+    package func leadersKeySamples() async -> [UInt8]? {
+        let known = node.loop.submit { [node] in node.replica.local.members.first { $0.node == node.replica.local.core.leader }
+        }
+        guard let leader = try? await known.get() else { return nil }
+        let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
+        return await caller.call(PeerContact(leader), [RaftNode.sampleCallCode], timeoutMilliseconds: Self.keyCallMilliseconds)
+    }
 
     /// Why objects must not come to depend on a key that this node has. Nil: a quorum has it, and no member denies having it.
     package func doubt(aboutKey fingerprint: String) async -> String? {
@@ -45,9 +70,11 @@ extension ReplicatedEngine {
 extension RaftNode {
     /// The calls of a promotion begin with their layout version instead.
     fileprivate static let keyCallCode: UInt8 = 128
+    fileprivate static let sampleCallCode: UInt8 = 130
 
     /// Nil: it is another call, or this node manages no keys.
     func answerKeyCall(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
+        if question == [Self.sampleCallCode] { return keySamples.withLock { $0 }.map { loop.makeSucceededFuture($0) } }
         guard question.first == Self.keyCallCode, let hasKey = hasKey.withLock({ $0 }) else { return nil }
         let promise = loop.makePromise(of: [UInt8].self)
         // Closing the node waits for these tasks.

@@ -127,7 +127,10 @@ package final class ReplicatedEngine: CoordinatedEngine {
         clocks.start(node)
         await startPromoter()
         let address = try await node.start()
-        space.start(on: node.loop, threads: readThreads) { [node] in node.post(.event(.freeSpace($0))) }
+        space.start(on: node.loop, threads: readThreads) { [node] byteCount, isFull in
+            node.post(.event(.freeSpace(byteCount)))
+            node.report(isFull ? .diskSpace : [], among: .diskSpace)
+        }
         space.watchSnapshot(of: node, threads: readThreads)
         keeper.start(on: node.loop)
         return address

@@ -23,12 +23,12 @@ final class SpaceWatch: Sendable {
 
     init(_ reserve: SpaceReserve) { self.reserve = reserve }
 
-    /// - Parameter report: is given the free bytes of the last look, on the loop.
-    func start(on loop: any EventLoop, threads: NIOThreadPool, report: @escaping @Sendable (UInt64) -> Void) {
+    /// - Parameter report: is given the free bytes of the last look, and whether writes are refused, on the loop.
+    func start(on loop: any EventLoop, threads: NIOThreadPool, report: @escaping @Sendable (UInt64, Bool) -> Void) {
         let task = loop.scheduleRepeatedTask(
             initialDelay: .zero, delay: .milliseconds(Self.milliseconds)
         ) { [self] _ in
-            if let known = freeByteCount.withLock({ $0 }) { report(known) }
+            if let known = freeByteCount.withLock({ $0 }) { report(known, refusals.withLock { $0.adding != nil }) }
             threads.submit { [self] state in
                 guard case .active = state else { return }
                 let (current, free) = (reserve.refusals, reserve.availableByteCount())

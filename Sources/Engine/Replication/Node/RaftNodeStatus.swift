@@ -44,6 +44,9 @@ package struct RaftNodeStatus: Sendable {
         package var freeByteCount: UInt64?
         /// Why it is not healthy.
         package var problems: [NodeProblem] = []
+        /// What it would need to take over, and the part of that which counts against a vote.
+        package var lacks: Lacks = []
+        package var obstacles: Lacks = []
         /// What this node's last attempt to connect to it ran into; nil: they are connected.
         package var connectionError: String?
         /// As the topology records it.
@@ -136,6 +139,8 @@ extension RaftNode {
     package func report(isMasterKeyMissing: Bool) { post(.event(.observed(.masterKey(isMissing: isMasterKeyMissing)))) }
 
     package func report(lacksOutsideStore: Bool) { post(.event(.observed(.outsideStore(isMissing: lacksOutsideStore)))) }
+
+    package func report(_ lacks: Lacks, among examined: Lacks) { post(.event(.observed(.lacks(lacks, among: examined)))) }
 
     private var closedStatus: RaftNodeStatus {
         RaftNodeStatus(
@@ -236,6 +241,10 @@ extension RaftNode {
             if node == identity.node { peer.appliedIndex = applied.index }
             peer.lagMilliseconds = replica.local.lagMilliseconds(of: node)
             peer.profile = replica.local.topology.profile(of: node)
+            if peer.profile.role == .member {
+                peer.lacks = replica.local.lacks(of: node, at: now)
+                peer.obstacles = replica.local.obstacles(for: node, at: now)
+            }
             peer.vitals = replica.local.vitals(of: node)
             peer.roundTripMilliseconds = replica.local.roundTripMilliseconds(to: node)
             peer.isDraining = replica.local.isDraining(node)

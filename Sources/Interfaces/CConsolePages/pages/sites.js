@@ -1,7 +1,10 @@
 // Sites on the overview: their nodes, their lag and their problems.
 import {code, counted, h, note, number, row} from "./ui.js";
 
-/** @typedef {{name: string, voters: number[], learners: number[], silent: number[], lag_ms?: number, round_trip_ms?: number}} Site */
+/**
+ * @typedef {{name: string, voters: number[], learners: number[], silent: number[], lag_ms?: number, round_trip_ms?: number,
+ *   has_leader: boolean, can_take_over?: boolean, lacks?: string[]}} Site
+ */
 /** @typedef {{role: string, site?: string, duty?: string}} Member */
 
 /** The same as in the alert MetadataSiteLag. */
@@ -30,6 +33,8 @@ export function* siteProblems(sites = []) {
       yield note("bad", `Site ${site.name} is not responding`, h("p", "Check its nodes and the link to it."), h("small", "See docs/operations/sites.md"));
     } else if (site.lag_ms && site.lag_ms > lagMillisecondsMax) {
       yield note("warning", `Site ${site.name} is ${seconds(site.lag_ms)} behind`, h("p", "Promoting it now would lose the writes of that time."), code("rustfs-admin site status"));
+    } else if (site.can_take_over === false) {
+      yield note("warning", `Site ${site.name} cannot take over`, h("p", (site.lacks ?? []).join(" ")), h("small", "See docs/operations/takeover.md"));
     }
   }
 }
@@ -37,7 +42,7 @@ export function* siteProblems(sites = []) {
 /** @param {{sites: Site[], nodes: Member[]}} status @param {(node: Member) => Element} draw */
 export const siteGroups = ({sites, nodes}, draw) => h("div.stack", sites.map(site => {
   const figures = [
-    site.voters.length ? counted(site.voters.length, "voter") : "no voters",
+    site.voters.length ? counted(site.voters.length, "voter") : "no voters", !site.has_leader && site.can_take_over && "can take over",
     site.lag_ms !== undefined && `lag ${seconds(site.lag_ms)}`, site.round_trip_ms && `round trip ${number(site.round_trip_ms)} ms`,
   ];
   return h(

@@ -28,7 +28,18 @@ struct SiteCommands: ParsableCommand {
                 ])
             }
             let heading = ["Node \(all.nodeId) answers: \(all.reason ?? "ready")", ""]
-            connection.output.show(json: AdminJSON.encode(all), lines: heading + table.lines + SiteCommands.notes(all))
+            connection.output.show(
+                json: AdminJSON.encode(all),
+                lines: heading + table.lines + SiteCommands.takeover(all.sites) + SiteCommands.notes(all))
+        }
+    }
+
+    /// Empty unless the cluster has a spare or a second site.
+    static func takeover(_ sites: [SiteDocument]) -> [String] {
+        guard sites.count > 1 || sites.contains(where: { !$0.learners.isEmpty }) else { return [] }
+        return sites.flatMap { site -> [String] in
+            guard let isAble = site.canTakeOver, !site.hasLeader else { return site.lacks ?? [] }
+            return ["Site \(site.name) \(isAble ? "can" : "cannot") take over now."] + (site.lacks ?? [])
         }
     }
 

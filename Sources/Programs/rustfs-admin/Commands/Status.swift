@@ -45,6 +45,7 @@ struct Status: AdminCommand {
         lines += table.lines
         lines += status.nodes.filter { $0.draining == true }.map { "Node \($0.id) is draining." }
         lines += status.nodes.filter { $0.slow == true }.map { "Node \($0.id) is marked as slow." }
+        lines += SiteCommands.takeover(status.sites ?? [])
         lines += SiteCommands.notes(SiteListDocument(status))
         let problems = status.nodes.flatMap { node in
             (node.problems ?? []).map { "Node \(node.id), \($0.code): \($0.message)" }

@@ -4,7 +4,6 @@ import Engines
 import KeyValueStore
 import MetadataState
 import NIOHTTP1
-import Replication
 import TextFormats
 
 extension ControlRequests {
@@ -136,18 +135,6 @@ extension ControlRequests {
             if error.code == .preconditionFailed { throw AdminError(.conflict, "Refused", error.sentence) }
             throw AdminError(error, ifUnknown: "Check `rustfs-admin store claims` before you repeat the request.")
         }
-    }
-}
-
-extension ServedEngine {
-    /// Tells the cluster whether this node lacks an outside store that is in use, until it is cancelled.
-    func reportMissingStores() async {
-        guard let node = (self as? ReplicatedEngine)?.node else { return }
-        var wasMissing = false
-        repeat {
-            let isMissing = !outside.missingStores().isEmpty
-            if exchange(&wasMissing, with: isMissing) != isMissing { node.report(lacksOutsideStore: isMissing) }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 }
 

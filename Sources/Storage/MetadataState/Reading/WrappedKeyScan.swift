@@ -7,6 +7,8 @@ package struct WrappedKeyScan: Sendable {
         package var request: RewrapKey
         /// The key that should wrap it. Empty: the default key.
         package var keyID: String
+        /// A scan from here begins with it, for as long as it exists.
+        package var place: [UInt8]
     }
 
     /// About a tenth of a second on a thread that clients need too.
@@ -54,7 +56,8 @@ package struct WrappedKeyScan: Sendable {
         let request = RewrapKey(
             bucket: BucketReference(name: bucket, requiredOwner: nil), key: ObjectKey(validated: key), isUpload: isUpload,
             position: position, expected: encryption.key, new: encryption.key)
-        findings.append(Finding(request: request, keyID: encryption.kind == .named ? encryption.key.name : ""))
+        let keyID = encryption.kind == .named ? encryption.key.name : ""
+        findings.append(Finding(request: request, keyID: keyID, place: [isUpload ? 0 : 1] + stored))
     }
 
     private static func bucketNames(_ reader: MetadataReader<some KeyValueReader>) throws(MetadataReadError) -> [BucketID:
