@@ -1751,6 +1751,7 @@ components:
         promoted: { type: boolean, description: "The stage is done." }
         survivors: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
         excluded: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "Members other than readers that respond but were not named. They will be superseded." }
+        warnings: { type: array, items: { type: string }, description: "What the survivors lack to serve everything, such as a key." }
         founder: { $ref: "#/components/schemas/NodeID" }
         last_index: { type: integer }
         last_entry_time: { type: string }

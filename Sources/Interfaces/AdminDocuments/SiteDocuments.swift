@@ -103,6 +103,8 @@ package struct PromotionDocument: Codable, Sendable, Equatable {
     package var survivors: [UInt64]
     /// Nodes that answer, but were not named.
     package var excluded: [UInt64] = []
+    /// What the survivors lack to serve everything. Nil: nothing is known.
+    package var warnings: [String]?
     /// The survivor with the newest log.
     package var founder: UInt64
     package var lastIndex: UInt64

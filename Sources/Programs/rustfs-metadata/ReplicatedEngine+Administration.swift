@@ -73,6 +73,7 @@ extension PromotionDocument {
             lastIndex: outcome.lastIndex.rawValue)
         (lagMs, keepsAcknowledgedWrites) = (outcome.lagMilliseconds, outcome.keepsAcknowledgedWrites)
         excluded = outcome.excluded.map(\.rawValue)
+        warnings = outcome.warnings.isEmpty ? nil : outcome.warnings
         clusterId = outcome.cluster.map { "\($0)" }
         guard let loss = outcome.loss else { return }
         lastEntryTime = loss.lastEntryMilliseconds.map { ISODate.text(milliseconds: $0) }

@@ -21,6 +21,8 @@ package struct MemberReport: Hashable, Sendable {
     package var isDamaged = false
     /// When it last heard a leader.
     package var lagMilliseconds: UInt64?
+    /// The bits of its `Lacks`. No decision depends on them.
+    package var lacks: UInt32 = 0
     /// One for each cluster that its state descends from, the oldest first.
     package var successions: [Succession] = []
     /// See `LocalNode.isTentative`.
@@ -47,6 +49,8 @@ package struct MemberReport: Hashable, Sendable {
         readers = current.map(\.node).filter { local.topology.profile(of: $0).role == .reader }
         if local.isMember, let known = local.core.leader, local.hears(known, at: now) { leader = known }
         isDamaged = local.store.damage != nil
+        // A promotion accounts for the log and the bodies itself, across all survivors.
+        lacks = local.lacks(of: local.id, at: now).subtracting([.log, .bodies]).rawValue
         lagMilliseconds = local.lastKnownLagMilliseconds
         successions = local.successions
     }

@@ -29,6 +29,8 @@ package struct Promotion: Sendable {
     package private(set) var keepsAcknowledgedWrites = false
     /// Members other than readers that answer, and are no survivors.
     package private(set) var excluded: [NodeID] = []
+    /// What the survivors lack to serve everything, in sentences. It never blocks a promotion, which may be the only way left.
+    package private(set) var warnings: [String] = []
 
     /// - Parameter others: of those in `own.members` that have answered, and of the former members if `own` is tentative.
     package init(survivors: [NodeID], own: MemberReport, others: [MemberReport]) throws(PromotionRefusal) {
@@ -50,6 +52,7 @@ package struct Promotion: Sendable {
             guard let report = all.first(where: { $0.identity == member.identity }) else { throw .unreachable(node) }
             pledge.append(member)
             reports.append(report)
+            if report.lacks != 0 { warnings += Lacks(rawValue: report.lacks).sentences(about: node) }
         }
         let tentative = try Self.tentativeSuccession(of: reports, among: all)
         if let tentative, nodes.allSatisfy({ tentative.survivors.member($0) != nil }) {

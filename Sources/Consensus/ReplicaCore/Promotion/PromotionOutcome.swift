@@ -22,12 +22,14 @@ package struct PromotionOutcome: Sendable {
     package var lagMilliseconds: UInt64?
     /// Members that answer, and will be superseded because they are no survivors.
     package var excluded: [NodeID]
+    package var warnings: [String]
     /// Nil: this call has not looked at the old state.
     package var loss: PromotionLoss?
 
     package init(_ stage: Stage, _ promotion: Promotion, loss: PromotionLoss? = nil) {
         (self.stage, self.loss, excluded) = (stage, loss, promotion.excluded)
         keepsAcknowledgedWrites = promotion.keepsAcknowledgedWrites && loss?.skippedRestore == nil
+        warnings = promotion.warnings
         switch promotion.step {
         case .follow(_, let made), .confirm(let made), .wait(let made), .done(let made):
             (survivors, founder, lastIndex) = (made.survivors.map(\.node), made.founder, made.fork.index)

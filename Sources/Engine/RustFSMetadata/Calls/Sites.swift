@@ -40,6 +40,8 @@ public struct SitePromotion: Sendable, Hashable {
     public var lag: Duration?
     /// The nodes other than readers that still respond, and will be superseded because they are not among the survivors.
     public var excludedIDs: [UInt64]
+    /// What the survivors lack to serve everything, such as disk space. A warning never blocks the promotion.
+    public var warnings: [String]
     /// It is `nil` on repeated calls once the promotion has begun.
     public var loss: Loss?
 }
@@ -131,6 +133,6 @@ extension SitePromotion {
         self.init(
             stage: stage, founderID: outcome.founder.rawValue, lastIndex: outcome.lastIndex.rawValue,
             keepsAcknowledgedWrites: outcome.keepsAcknowledgedWrites, lag: outcome.lagMilliseconds.map { .milliseconds($0) },
-            excludedIDs: outcome.excluded.map(\.rawValue), loss: loss)
+            excludedIDs: outcome.excluded.map(\.rawValue), warnings: outcome.warnings, loss: loss)
     }
 }

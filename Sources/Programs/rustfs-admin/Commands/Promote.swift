@@ -93,6 +93,7 @@ struct Promote: AdminCommand {
             lines.append("Running, but not among the survivors: \(Amount.nodes(promotion.excluded)). They will stop serving.")
             lines.append("Name them too: they may have writes or bodies that the survivors lack.")
         }
+        lines += (promotion.warnings ?? []).map { "Warning: \($0)" }
         let lost = LostBodiesDocument(
             lostBodies: count, lostObjectCount: promotion.lostObjectCount ?? 0, lostObjects: promotion.lostObjects)
         return lines + (count == 0 ? ["The survivors have all large bodies."] : lost.lines)
