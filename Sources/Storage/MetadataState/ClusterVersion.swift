@@ -46,6 +46,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let takeover = ClusterVersion(14)
     /// Each entry has a bounded cost, and all replicated state has an owner and a bound.
     package static let tenants = ClusterVersion(14)
+    /// Promotions and reinstatements have an order, from which revisions and version ids derive.
+    package static let epochs = ClusterVersion(14)
     /// What this build knows.
     package static let newest = ClusterVersion(14)
 

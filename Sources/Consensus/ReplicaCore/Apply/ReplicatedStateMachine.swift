@@ -514,7 +514,11 @@ package struct ReplicatedStateMachine {
         _ update: TopologyUpdate?, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
     ) {
         var next = topology
-        if let update { next.apply(update) }
+        if let update {
+            let current = configuration.members
+            next.apply(update, members: cluster?.members.filter { current.hasSorted($0.node) } ?? [])
+            if next.epoch != topology.epoch { metadata.liftRevisions(to: next.epoch.revision, at: update.time) }
+        }
         next.keep(membersOf: configuration)
         guard next != topology else { return }
         topology = next

@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 
 /// What the nodes of a promoted cluster still have to do.
@@ -11,6 +12,9 @@ extension LocalNode {
         !topology.pendingVoters.isEmpty
             && topology.pendingVoters.count + 1 == min(genesis?.members.count ?? 0, Plan.voterCountMax)
     }
+
+    /// The node was reinstated, and the log does not say so yet. A write would get a revision below the abandoned cluster's.
+    package var awaitsEpoch: Bool { decidedEpoch > topology.epoch && version >= .epochs }
 
     /// The notices for the nodes of the clusters that this one descends from, the oldest first.
     package var successions: [Succession] {

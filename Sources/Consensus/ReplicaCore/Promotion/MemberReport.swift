@@ -29,6 +29,8 @@ package struct MemberReport: Hashable, Sendable {
     package var isTentative = false
     /// The successors of its cluster that the operator has given up.
     package var ignored: [ClusterID] = []
+    /// The one in its replicated state.
+    package var epoch = Epoch.zero
 
     package init(_ identity: NodeIdentity, cluster: ClusterID?) { (self.identity, self.cluster) = (identity, cluster) }
 
@@ -38,6 +40,7 @@ package struct MemberReport: Hashable, Sendable {
         let recorded = local.topology.abandoned.filter { !ignored.contains($0) }
         self.ignored = Array((recorded + ignored).suffix(Topology.predecessorCountMax))
         version = local.version
+        epoch = local.topology.epoch
         end = LogEnd(term: local.core.term(at: local.core.lastIndex) ?? .zero, index: local.core.lastIndex)
         if case .frozen(_, let recorded) = standing { end = recorded }
         applied = local.applied

@@ -17,7 +17,8 @@ extension ReplicatedStateMachine {
         precondition(old.cluster == succession.predecessor && old.applied == succession.fork.index, "not the state at the fork")
         var metadata = try MetadataStateMachine(loading: transaction)
         let lineage = OutsideID(high: succession.successor.rawValue, low: succession.predecessor.rawValue)
-        try metadata.promote(as: lineage, at: milliseconds, lacking: lacking, in: transaction)
+        let first = old.takesEpoch(of: succession) ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
+        try metadata.promote(as: lineage, at: milliseconds, lacking: lacking, first: first, in: transaction)
         self = try ReplicatedStateMachine(loading: transaction, supporting: max(old.version, .newest))
         let learners = succession.survivors.map(\.node).filter { $0 != succession.founder }
         let genesis = Genesis(
@@ -27,14 +28,30 @@ extension ReplicatedStateMachine {
     }
 }
 
+extension Succession {
+    /// Where the successor's log begins. Version ids and upload ids are log indexes, so rivals must begin far apart. Starting points
+    /// that followed the clock would be too close: the cluster that is kept would soon run into the other's ids.
+    package var firstIndex: LogIndex {
+        let least = fork.index.rawValue + MetadataStateMachine.promotionGap
+        // Taking only a share of what is left keeps indexes below 2^53, and so exact in JSON, for thousands of promotions.
+        let half: UInt64 = 1 << 52
+        let range = max((half - min(least, half)) / 32, 1 << 40)
+        return LogIndex(least + epoch.random % range)
+    }
+}
+
 extension ReplicatedState {
     /// The old cluster may have assigned ids that the survivors never heard of, and may still be doing so.
     package static let skippedIDCount: UInt64 = 10_000
+
+    /// A founder decides before it has applied its whole log, and so before it knows the version.
+    func takesEpoch(of succession: Succession) -> Bool { version >= .epochs && succession.epoch != .zero }
 
     /// What the successor begins with.
     package func successorTopology(after succession: Succession) -> Topology {
         let old: Topology = topology
         var next = old
+        if takesEpoch(of: succession) { (next.epoch, next.origin) = (succession.epoch, old.family(of: succession.predecessor)) }
         let others = succession.survivors.map(\.node).filter { $0 != succession.founder }
         next.pendingVoters = Array(others.prefix(Plan.voterCountMax - 1))
         // An entry that was never committed may have removed a survivor, and its profile. It counts for the others' site.

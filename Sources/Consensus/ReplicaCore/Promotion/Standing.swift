@@ -21,6 +21,8 @@ package struct Succession: Hashable, Sendable {
     package var founder: NodeID
     /// The first members of the successor, sorted by node.
     package var survivors: [Member]
+    /// It has no effect below `ClusterVersion.epochs`.
+    package var epoch = Epoch.zero
 
     package init(
         predecessor: ClusterID, successor: ClusterID, fork: LogEnd, committed: LogIndex, founder: NodeID, survivors: [Member]

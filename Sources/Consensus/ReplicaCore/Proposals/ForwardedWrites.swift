@@ -45,7 +45,7 @@ struct ForwardedWrites: Sendable {
             return .refused(.malformed)
         }
         // The sender tries again with its next tick.
-        guard !local.awaitsClocks else { return .refused(.overloaded) }
+        guard !local.awaitsClocks, !local.awaitsEpoch else { return .refused(.overloaded) }
         let commands = local.dated(forward.commands)
         do throws(ProposalRefusal) {
             let place = try local.core.propose(commands.map(\.payload))

@@ -85,7 +85,7 @@ struct Proposals: Sendable {
             openSession(&local)
             return
         }
-        guard !local.isTentative, !(local.isLeader && local.awaitsClocks) else { return }
+        guard !local.isTentative, !local.awaitsEpoch, !(local.isLeader && local.awaitsClocks) else { return }
         while !writes.waiting.isEmpty, !isBlocked {
             let sequenceNumbers = writes.takeBatch(
                 countMax: local.settings.batchCountMax, byteCountMax: local.settings.batchByteCountMax)

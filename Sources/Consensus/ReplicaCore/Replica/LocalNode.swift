@@ -20,6 +20,8 @@ package struct LocalNode: Sendable {
     package let settings: ReplicaSettings
     let configured: [ConfiguredNode]
     let seed: UInt64
+    /// What `reinstate` has decided on this node.
+    package internal(set) var decidedEpoch: Epoch
 
     package internal(set) var core: RaftCore
     package internal(set) var phase: Phase
@@ -76,6 +78,7 @@ package struct LocalNode: Sendable {
         self.settings = settings
         configured = begin.configured
         seed = begin.seed
+        decidedEpoch = begin.decidedEpoch
         bodies = begin.bodies
         applied = begin.state.applied
         genesis = begin.state.genesis

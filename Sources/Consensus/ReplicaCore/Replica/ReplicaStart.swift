@@ -22,6 +22,8 @@ package struct ReplicaStart: Sendable {
     package var seed: UInt64
     /// What is known of this node's bodies.
     package var bodies: BodyReport
+    /// What `reinstate` has decided on this node.
+    package var decidedEpoch = Epoch.zero
 
     package init(
         identity: NodeIdentity, start: UInt64, stored: StoredLog, state: ReplicatedState, snapshot: SnapshotDescription?,

@@ -78,7 +78,9 @@ extension JoinRequest {
         let former = local.topology.predecessors.flatMap(\.members)
         if let node {
             let identity = NodeIdentity(node, incarnation)
-            guard former.contains(where: { $0.identity == identity }) else {
+            // It may have left in a promotion that never served, and then been removed here.
+            let wasMember = local.version >= .epochs && cluster != nil && local.members.member(node)?.identity == identity
+            guard wasMember || local.topology.mayRejoin(identity) else {
                 throw .because(
                     .conflict,
                     "this cluster was not promoted from the cluster of node \(node); move its directories away, and join as a new node"

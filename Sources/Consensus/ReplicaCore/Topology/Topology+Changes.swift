@@ -2,17 +2,25 @@ import Raft
 
 /// How entries change the topology. The leader has checked each change, and one that no longer fits has no effect.
 extension Topology {
-    mutating func apply(_ update: TopologyUpdate) {
-        for change in update.changes { apply(change, at: update.time) }
+    mutating func apply(_ update: TopologyUpdate, members: [Member]) {
+        for change in update.changes { apply(change, at: update.time, members) }
     }
 
-    private mutating func apply(_ change: TopologyChange, at time: UInt64) {
+    /// - Parameter members: the current ones.
+    package mutating func raise(to new: Epoch, members: [Member]) {
+        guard new > epoch else { return }
+        epoch = new
+        let all = returnable.filter { members.member($0.node) == nil } + members.filter { !isReader($0.node) }
+        returnable = all.suffix(MembershipLimits.listCountMax).sorted { $0.node < $1.node }
+    }
+
+    private mutating func apply(_ change: TopologyChange, at time: UInt64, _ members: [Member]) {
         func end(after milliseconds: UInt64) -> UInt64 { time + min(milliseconds, .max - time) }
         switch change {
         case .setPlan(let plan):
             self.plan = plan
             if plan == nil { (pausedUntil, slowMark) = (0, nil) }
-        case .amendPlan(let old, let new): if plan == old { apply(.setPlan(new), at: time) }
+        case .amendPlan(let old, let new): if plan == old { apply(.setPlan(new), at: time, members) }
         case .pause(let milliseconds): pausedUntil = end(after: milliseconds)
         case .resume: pausedUntil = 0
         case .addToken(var token, let milliseconds):
@@ -45,6 +53,7 @@ extension Topology {
             if isAssigned { assign(node.rawValue) }
         case .abandon(let cluster):
             abandoned = Array((abandoned.filter { $0 != cluster } + [cluster]).suffix(Self.predecessorCountMax))
+        case .raiseEpoch(let epoch): raise(to: epoch, members: members)
         case .chooseVoters: (areVotersChosen, pendingVoters) = (true, [])
         }
     }

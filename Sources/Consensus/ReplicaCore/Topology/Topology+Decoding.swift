@@ -4,8 +4,15 @@ import Raft
 extension Topology {
     package static func decode(_ bytes: [UInt8]) throws(DecodingFault) -> Topology {
         var reader = BytesReader(bytes)
-        try reader.readVersion(layoutVersion)
-        let topology = try reader.readTopology()
+        let hasEpoch = bytes.first == epochLayoutVersion
+        try reader.readVersion(hasEpoch ? epochLayoutVersion : layoutVersion)
+        var topology = try reader.readTopology()
+        if hasEpoch {
+            topology.epoch = try reader.readEpoch()
+            guard topology.epoch != .zero else { throw .invalid(field: "epoch") }
+            if try reader.readBool("has origin") { topology.origin = ClusterID(try reader.readUInt64()) }
+            topology.returnable = try reader.readMembers(max: MembershipLimits.listCountMax)
+        }
         try reader.expectEnd()
         return topology
     }
@@ -145,6 +152,7 @@ extension BytesReader {
                 isAssigned: readBool("is assigned"))
         case .chooseVoters: return .chooseVoters
         case .abandon: return try .abandon(ClusterID(readUInt64()))
+        case .raiseEpoch: return try .raiseEpoch(readEpoch())
         }
     }
 

@@ -20,13 +20,15 @@ package enum TopologyChangeCode: UInt8, Sendable, CaseIterable {
     case chooseVoters = 13
     case amendPlan = 14
     case abandon = 15
+    case raiseEpoch = 16
 }
 
 extension Topology {
     static let layoutVersion: UInt8 = 1
+    static let epochLayoutVersion: UInt8 = 2
 
     package func encode() -> [UInt8] {
-        var bytes: [UInt8] = [Self.layoutVersion]
+        var bytes: [UInt8] = [epoch == .zero ? Self.layoutVersion : Self.epochLayoutVersion]
         bytes.appendIfPresent(plan) { $0.appendPlan($1) }
         bytes.appendLittleEndian(pausedUntil)
         bytes.appendMap(profiles, key: { $0.appendLittleEndian($1.rawValue) }, value: { $0.append($1) })
@@ -52,6 +54,10 @@ extension Topology {
         }
         bytes.append(pendingVoters)
         bytes.appendEach(abandoned) { $0.appendLittleEndian($1.rawValue) }
+        guard epoch != .zero else { return bytes }
+        bytes.append(epoch: epoch)
+        bytes.appendIfPresent(origin) { $0.appendLittleEndian($1.rawValue) }
+        bytes.append(returnable)
         return bytes
     }
 }
@@ -172,6 +178,9 @@ extension [UInt8] {
             append(isAssigned ? 1 : 0)
         case .chooseVoters: beginChange(.chooseVoters)
         case .abandon(let cluster): beginChange(.abandon, cluster.rawValue)
+        case .raiseEpoch(let epoch):
+            beginChange(.raiseEpoch)
+            append(epoch: epoch)
         }
     }
 

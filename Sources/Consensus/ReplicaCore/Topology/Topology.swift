@@ -40,8 +40,22 @@ package struct Topology: Hashable, Sendable {
     package var pendingVoters: [NodeID] = []
     /// The promoted clusters that `reinstate` has given up, oldest first. Nodes that join later must ignore them too.
     package var abandoned: [ClusterID] = []
+    /// Of the last decision for this cluster. While it is zero, the fields below are empty.
+    package var epoch = Epoch.zero
+    /// Use `family(of:)`. It outlasts the bounded list of predecessors.
+    package var origin: ClusterID?
+    /// Those that were members when the epoch was raised, sorted by node. Some may have left for the cluster that was given up.
+    package var returnable: [Member] = []
 
     package init() {}
+
+    /// The cluster from which this topology's cluster and all its rivals descend.
+    package func family(of cluster: ClusterID) -> ClusterID { origin ?? predecessors.first?.cluster ?? cluster }
+
+    /// Whether a disk that is no member may come back with its old id. A token alone gives no right to choose an id.
+    package func mayRejoin(_ identity: NodeIdentity) -> Bool {
+        (predecessors.flatMap(\.members) + returnable).contains { $0.identity == identity }
+    }
 
     package func profile(of node: NodeID) -> MemberProfile { profiles[node] ?? MemberProfile() }
     package func isReader(_ node: NodeID) -> Bool { profiles[node]?.role == .reader }

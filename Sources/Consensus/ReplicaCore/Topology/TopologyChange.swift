@@ -18,6 +18,8 @@ package enum TopologyChange: Hashable, Sendable {
     /// Nil restores the default.
     case setTenantWeight(String, UInt32?)
     case abandon(ClusterID)
+    /// Also lifts the revisions. It has no effect unless the epoch is higher than the cluster's.
+    case raiseEpoch(Epoch)
 
     // Only a leader makes the rest, on its own.
 
@@ -62,6 +64,7 @@ package enum TopologyChange: Hashable, Sendable {
             let isValid = (1...Topology.tenantWeightMax).contains(weight ?? 1)
             return isValid ? nil : "a weight must be between 1 and \(Topology.tenantWeightMax)"
         case .drain(let node, _), .undrain(let node): return node.rawValue > 0 ? nil : "a node's id cannot be 0"
+        case .raiseEpoch(let epoch): return epoch.isValid ? nil : "the epoch is malformed"
         case .resume, .abandon: return nil
         case .setProfile, .markSlow, .record, .admit, .chooseVoters: return "only the leader itself makes this change"
         }

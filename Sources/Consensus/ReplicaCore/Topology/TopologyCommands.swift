@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 
 /// On the leader: the commands that take a single entry, which are changes of the topology, joins and departures. They queue up
@@ -147,6 +148,10 @@ struct TopologyCommands: Sendable {
         case .setTenantWeight(let tenant, .some):
             guard topology.hasRoom(forTenant: tenant) else {
                 throw .because(.conflict, "at most \(Topology.tenantCountMax) tenants can have their own weight")
+            }
+        case .raiseEpoch:
+            guard local.version >= .epochs else {
+                throw .because(.notUpgraded, "this needs cluster version 14: upgrade and start all members first")
             }
         default: break
         }

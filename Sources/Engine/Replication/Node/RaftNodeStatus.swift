@@ -200,6 +200,7 @@ extension RaftNode {
         }
         if replica.local.isTentative { return (.recovering, LocalNode.tentativeReason) }
         guard core.leader != nil else { return (.recovering, "there is no leader") }
+        if replica.local.awaitsEpoch { return (.recovering, "the reinstatement is not committed yet") }
         if let behind = replica.local.entriesBeforeReady {
             return (.recovering, "\(behind) committed entries are not applied yet")
         }

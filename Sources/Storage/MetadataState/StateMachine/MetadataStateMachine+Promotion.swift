@@ -3,19 +3,19 @@ package import KeyValueStore
 
 /// The state of a survivor becomes that of a new cluster. The old cluster has gone further, and may still be running.
 extension MetadataStateMachine {
-    /// Entries that a promotion skips, so that it repeats no version id or upload id of a lost write.
+    /// Entries that a promotion skips at least, so that it repeats no version id or upload id of a lost write.
     package static let promotionGap: UInt64 = 1 << 32
-    /// Revisions follow the clock in microseconds, so the new cluster's fencing tokens outrank the old one's for twelve days.
-    private static let revisionGap: UInt64 = 1 << 40
 
     /// Leaves the cluster, but keeps the changes, since notifications may still be due. The commit must follow, synced.
     ///
     /// - Parameters:
     ///   - milliseconds: the time, UTC.
     ///   - lacking: the bodies of which this node has no file. They count as lost until a member brings them.
+    ///   - first: the index and the revision that follow from the epoch. Nil below `ClusterVersion.epochs`.
     /// - Precondition: no batch is in progress.
     package mutating func promote(
-        as lineage: OutsideID, at milliseconds: UInt64, lacking: [BodyID], in transaction: some KeyValueTransaction
+        as lineage: OutsideID, at milliseconds: UInt64, lacking: [BodyID], first: (index: UInt64, revision: UInt64)? = nil,
+        in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         let (forkIndex, stores) = (appliedIndex, outside?.stores.map(\.name) ?? [])
         outside?.lineages.leave(for: lineage, at: forkIndex, stores: stores)
@@ -31,10 +31,18 @@ extension MetadataStateMachine {
         } catch { throw Self.failure(error) }
         digest = writer.digest
 
-        _ = coordination?.nextRevision(at: milliseconds)
-        coordination?.lastRevision += Self.revisionGap
+        if let first {
+            // The end of the log may have moved the revisions beyond what the founder knew when it decided.
+            let last = coordination?.lastRevision ?? 0
+            let floor =
+                first.revision > last ? first.revision : CoordinationState.takeoverRevision(above: last, at: milliseconds)
+            liftRevisions(to: floor, at: milliseconds)
+        } else {
+            _ = coordination?.nextRevision(at: milliseconds)
+            coordination?.lastRevision += CoordinationState.revisionGap
+        }
         try restartLeases(in: transaction)
-        skip(to: forkIndex + Self.promotionGap)
+        skip(to: first?.index ?? forkIndex + Self.promotionGap)
         if var history = feed.history {
             history.branch(from: appliedIndex + 1, random: lineage.high)
             feed.history = history
@@ -42,6 +50,13 @@ extension MetadataStateMachine {
         }
         lostMarksStart = KeySchema.lostPrefix
         try leaveCluster(keepingChanges: true, in: transaction)
+    }
+
+    /// Begins an epoch's revisions. The time counts too, because the other cluster may have run for long since the decision.
+    package mutating func liftRevisions(to floor: UInt64, at milliseconds: UInt64) {
+        var state = coordination ?? CoordinationState()
+        state.lastRevision = max(state.lastRevision, floor, CoordinationState.takeoverRevision(above: 0, at: milliseconds))
+        coordination = state
     }
 
     @inline(never)
