@@ -6,7 +6,7 @@ public func fuzzPeerMessage(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt 
     let input = Array(UnsafeBufferPointer(start: data, count: count))
     if let call = try? PromotionCall(decoding: input) { precondition(call.encoded() == input, "a call changes") }
     // The texts in the other answers are repaired if they are not UTF-8. A report includes the standing of the identity file.
-    if let answer = try? PromotionAnswer(decoding: input), case .report = answer {
+    if let answer = try? PromotionAnswer(decoding: input), answer.report != nil {
         precondition(answer.encoded() == input, "a report changes")
     }
     guard let envelope = try? PeerEnvelope(decoding: input) else { return 0 }

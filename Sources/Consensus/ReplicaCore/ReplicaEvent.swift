@@ -86,10 +86,12 @@ package enum ReplicaEvent: Sendable {
 
     /// Ends everything that waits.
     case stop
-    /// The same for a promotion. It also changes the reason of a replica that is frozen.
+    /// The same for a promotion. It also changes the reason of a replica that is frozen or superseded.
     case halt(StopReason)
     /// The operator's command lets a tentative founder give the first vote, if a survivor is ready for it right now.
     case confirmPromotion
+    /// Another node has brought the news that the operator has reinstated this cluster.
+    case decided(Epoch)
 }
 
 /// A write of a client of this node.

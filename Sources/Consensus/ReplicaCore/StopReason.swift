@@ -13,8 +13,20 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     /// The node has promised a promotion not to follow its cluster any further.
     case frozen
     case reopening
-    /// That cluster was promoted in the place of this node's.
+    /// The operator has chosen that cluster in the place of this node's.
     case superseded(ClusterID)
+
+    /// The operator's next decision may change the reason.
+    var awaitsDecision: Bool {
+        if case .superseded = self { true } else { self == .frozen }
+    }
+
+    /// A node cannot know whether that cluster still exists, or which of the two has the writes that matter.
+    package static func advice(supersededBy other: ClusterID) -> String {
+        "The node has kept its data. To keep that cluster, stop the node and run `rustfs-metadata rejoin`, which sets its own "
+            + "writes aside (a reader needs an empty directory instead). If that cluster is lost or was not your choice, run "
+            + "`rustfs-metadata reinstate --abandon \(other)`, which stops it. See docs/operations/sites.md"
+    }
 
     package var description: String {
         switch self {
@@ -28,9 +40,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
             "it is frozen for a promotion: repeat `rustfs-admin site promote` to finish it, "
                 + "or stop this node and run `rustfs-metadata reinstate` (docs/operations/sites.md)"
         case .reopening: "it is restarting to continue a promotion"
-        case .superseded(let id):
-            "its cluster was superseded by cluster \(id): "
-                + "stop this node and run `rustfs-metadata rejoin`, or empty its directory if it is a reader (docs/operations/sites.md)"
+        case .superseded(let id): "its cluster was superseded by cluster \(id). \(Self.advice(supersededBy: id))"
         }
     }
 }

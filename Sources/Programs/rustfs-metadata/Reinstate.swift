@@ -18,7 +18,7 @@ struct Reinstate: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The id of the promoted cluster to give up, with all its writes. A superseded node requires it.",
+            "The id of the cluster to stop and give up, with all its writes. A superseded node requires it.",
             valueName: "cluster"))
     var abandon: UInt64?
 

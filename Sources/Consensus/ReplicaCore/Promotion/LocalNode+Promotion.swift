@@ -8,25 +8,12 @@ extension LocalNode {
 
     /// None of the other survivors votes yet, so they may still go on without the founder. Such a cluster only hands out its state:
     /// it takes no writes or commands, confirms no reads, and supersedes nobody.
-    package var isTentative: Bool {
-        !topology.pendingVoters.isEmpty
-            && topology.pendingVoters.count + 1 == min(genesis?.members.count ?? 0, Plan.voterCountMax)
-    }
+    package var isTentative: Bool { !topology.pendingVoters.isEmpty && topology.isTentative(genesis) }
 
     /// The node was reinstated, and the log does not say so yet. A write would get a revision below the abandoned cluster's.
     package var awaitsEpoch: Bool { decidedEpoch > topology.epoch && version >= .epochs }
 
-    /// The notices for the nodes of the clusters that this one descends from, the oldest first.
-    package var successions: [Succession] {
-        guard let genesis, let founder = genesis.configuration.voters.first else { return [] }
-        return topology.predecessors.map {
-            Succession(
-                predecessor: $0.cluster, successor: genesis.cluster, fork: LogEnd(term: $0.forkTerm, index: $0.forkIndex),
-                committed: $0.committedIndex, founder: founder, survivors: genesis.members)
-        }
-    }
-
-    /// Who gets those notices: all old members but those that are heard in this cluster.
+    /// All old members but those that are heard in this cluster.
     package var formerMembers: [Member] {
         guard isMember, !topology.isReader(id) else { return [] }
         var former: [Member] = []
@@ -36,6 +23,11 @@ extension LocalNode {
             }
         }
         return former
+    }
+
+    /// See `MemberReport.audience`.
+    package func audience(as own: MemberReport) -> [Member] {
+        own.isRunning && !isMember ? [] : own.audience(topology) { hears($0, at: now) }
     }
 
     func hears(_ node: NodeID, at now: ClockReading) -> Bool {
@@ -56,5 +48,23 @@ extension LocalNode {
             [MembershipStep(.addVoter, ready)], transition: .jointImplicit, context: MemberContext([]).encoded())
         // A refusal passes, and the next call tries again.
         _ = try? core.proposeChange(change, isForced: false)
+    }
+}
+
+extension Topology {
+    /// See `LocalNode.isTentative`.
+    package func isTentative(_ genesis: Genesis?) -> Bool {
+        !pendingVoters.isEmpty
+            && pendingVoters.count + 1 == min(genesis?.members.count ?? 0, Plan.voterCountMax)
+    }
+
+    /// The notices for the nodes of the clusters that this one descends from, the oldest first.
+    package func successions(_ genesis: Genesis?) -> [Succession] {
+        guard let genesis, let founder = genesis.configuration.voters.first else { return [] }
+        return predecessors.map {
+            Succession(
+                predecessor: $0.cluster, successor: genesis.cluster, fork: LogEnd(term: $0.forkTerm, index: $0.forkIndex),
+                committed: $0.committedIndex, founder: founder, survivors: genesis.members)
+        }
     }
 }

@@ -29,18 +29,21 @@ package struct MemberReport: Hashable, Sendable {
     package var isTentative = false
     /// The successors of its cluster that the operator has given up.
     package var ignored: [ClusterID] = []
+    package var fence = Fence()
+    /// The time since it last heard a leader.
+    package var silenceMilliseconds: UInt64?
     /// The one in its replicated state.
     package var epoch = Epoch.zero
 
     package init(_ identity: NodeIdentity, cluster: ClusterID?) { (self.identity, self.cluster) = (identity, cluster) }
 
-    package init(_ local: LocalNode, standing: Standing, ignored: [ClusterID] = [], at now: ClockReading) {
+    package init(
+        _ local: LocalNode, standing: Standing, ignored: [ClusterID] = [], fence: Fence = Fence(), at now: ClockReading
+    ) {
         self.init(local.identity, cluster: local.cluster)
-        (self.standing, isTentative) = (standing, local.isTentative)
-        let recorded = local.topology.abandoned.filter { !ignored.contains($0) }
-        self.ignored = Array((recorded + ignored).suffix(Topology.predecessorCountMax))
+        stance = Stance(standing, fence: fence, ignored: ignored)
+        describe(local.topology, genesis: local.genesis)
         version = local.version
-        epoch = local.topology.epoch
         end = LogEnd(term: local.core.term(at: local.core.lastIndex) ?? .zero, index: local.core.lastIndex)
         if case .frozen(_, let recorded) = standing { end = recorded }
         applied = local.applied
@@ -55,29 +58,25 @@ package struct MemberReport: Hashable, Sendable {
         // A promotion accounts for the log and the bodies itself, across all survivors.
         lacks = local.lacks(of: local.id, at: now).subtracting([.log, .bodies]).rawValue
         lagMilliseconds = local.lastKnownLagMilliseconds
-        successions = local.successions
+    }
+
+    /// Adds what the replicated state says about promotions.
+    package mutating func describe(_ topology: Topology, genesis: Genesis?) {
+        (epoch, isTentative, successions) = (topology.epoch, topology.isTentative(genesis), topology.successions(genesis))
+        let recorded = topology.abandoned.filter { !ignored.contains($0) }
+        ignored = Array((recorded + ignored).suffix(Topology.predecessorCountMax))
+    }
+
+    package var stance: Stance {
+        get { Stance(standing, fence: fence, ignored: ignored) }
+        set { (standing, fence, ignored) = (newValue.standing, newValue.fence, newValue.ignored) }
     }
 
     package var node: NodeID { identity.node }
     package var hasState: Bool { applied > .zero }
-    var isRunning: Bool { standing.stopReason(in: cluster) == nil }
+    package var isRunning: Bool { standing.stopReason(in: cluster) == nil }
 
     package func succession(of predecessor: ClusterID?) -> Succession? { successions.first { $0.predecessor == predecessor } }
-
-    /// Whether both clusters accept writes and neither will stop the other: they were promoted from the same one, or the other is
-    /// this one's predecessor and was reinstated.
-    package func isRival(of other: MemberReport) -> Bool {
-        guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
-        if other.ignores(cluster, given: successions) { return true }
-        return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
-            && successions.contains { other.succession(of: $0.predecessor) != nil }
-    }
-
-    /// Whether the operator has given up that cluster, or one that it descends from and this node's does not.
-    func ignores(_ other: ClusterID, given known: [Succession]) -> Bool {
-        let line = [other] + known.filter { $0.successor == other }.map(\.predecessor)
-        return line.contains { ignored.contains($0) && $0 != cluster && succession(of: $0) == nil }
-    }
 
     // MARK: Steps
 
@@ -95,26 +94,49 @@ package struct MemberReport: Hashable, Sendable {
     /// What supersedes the nodes of its predecessors.
     package var notices: [Succession] { isTentative ? [] : successions }
 
-    /// What this node becomes when it gets the notices; nil: it stays as it is.
+    /// What this node becomes by notices that it does not disregard; nil: it stays as it is.
     package func reaction(to notices: [Succession], start: UInt64) -> Standing? {
-        let heeded = notices.filter { !ignores($0.successor, given: notices) }
         // Another promotion of the same cluster has become final first. An unapplied change may be this cluster's first vote,
         // after which the node may have acknowledged writes.
         if isTentative, isRunning, !isChangingMembers,
-            let winner = heeded.first(where: { $0.predecessor == successions.last?.predecessor && $0.successor != cluster })
+            let winner = notices.first(where: { $0.predecessor == successions.last?.predecessor && $0.successor != cluster })
         {
             return .superseded(by: winner.successor)
         }
-        return heeded.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
+        return notices.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
     }
 
-    /// The same for a frozen node that is told to `follow`. It also joins a tentative cluster, but only that of a node which it
-    /// has pledged to go on with, and not while the old cluster works.
-    package func reaction(among others: [MemberReport], start: UInt64) -> Standing? {
-        if let next = reaction(to: others.flatMap(\.notices), start: start) { return next }
-        guard case .frozen(let pledge, _) = standing, !others.contains(where: { $0.cluster == cluster && $0.leader != nil })
-        else { return nil }
-        let offers = others.filter { pledge.member($0.node) != nil }.flatMap(\.successions)
-        return reaction(to: offers.filter { $0.survivors.member(node)?.identity == identity }, start: start)
+    // MARK: Decisions without an epoch
+
+    /// Below version 14, a promotion stops only the clusters that it descends from, unless they have given it up.
+    package var heedsNoticesWithoutEpoch: Bool { rank == .zero || version < .epochs }
+
+    /// A superseded node passes the winner's successions on, because some of its members may obey nothing else.
+    package func news(relaying cause: News?) -> News {
+        guard case .superseded = standing, let cause else { return news }
+        return News(news.fence, epoch: cause.epoch, successions: cause.successions)
+    }
+
+    /// A store's notice does not name the survivors, so a frozen node waits for a call.
+    package func reaction(toStoredSuccessor successor: ClusterID) -> Standing? {
+        isRunning && heedsNoticesWithoutEpoch && !ignored.contains(successor) ? .superseded(by: successor) : nil
+    }
+
+    /// Whether both clusters accept writes and neither will stop the other: they were promoted from the same one, or the other is
+    /// this one's predecessor and was reinstated.
+    package func isRival(of other: MemberReport) -> Bool {
+        guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
+        guard isRunning, other.isRunning, rank == .zero || other.rank == .zero || max(epoch, other.epoch) == .zero else {
+            return false
+        }
+        if other.ignores(cluster, given: successions) { return true }
+        return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
+            && successions.contains { other.succession(of: $0.predecessor) != nil }
+    }
+
+    /// Whether the operator has given up that cluster, or one that it descends from and this node's does not.
+    func ignores(_ other: ClusterID, given known: [Succession]) -> Bool {
+        let line = [other] + known.filter { $0.successor == other }.map(\.predecessor)
+        return line.contains { ignored.contains($0) && $0 != cluster && succession(of: $0) == nil }
     }
 }

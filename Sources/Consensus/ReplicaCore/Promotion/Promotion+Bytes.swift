@@ -54,6 +54,21 @@ extension [UInt8] {
         append(ignored: report.ignored)
     }
 
+    mutating func append(fullReport report: MemberReport) {
+        append(report: report)
+        append(epoch: report.epoch)
+        append(fence: report.fence)
+        appendLittleEndian(report.lacks)
+        append(ifKnown: report.silenceMilliseconds)
+    }
+
+    package mutating func append(fence: Fence) {
+        for mandate in [fence.served, fence.decided] {
+            append(ifKnown: mandate?.cluster.rawValue)
+            if let mandate { append(epoch: mandate.epoch) }
+        }
+    }
+
     mutating func append(loss: PromotionLoss) {
         append(ifKnown: loss.lastEntryMilliseconds)
         append(ifKnown: loss.skippedRestore?.rawValue)
@@ -155,6 +170,24 @@ extension BytesReader {
         report.isTentative = try readBool("is tentative")
         report.ignored = try readIgnored()
         return report
+    }
+
+    mutating func readFullReport() throws(DecodingFault) -> MemberReport {
+        var report = try readMemberReport()
+        report.epoch = try readEpoch()
+        report.fence = try readFence()
+        report.lacks = try readUInt32()
+        report.silenceMilliseconds = try readIfKnown("silence")
+        return report
+    }
+
+    package mutating func readFence() throws(DecodingFault) -> Fence {
+        Fence(served: try readMandate("served"), decided: try readMandate("decided"))
+    }
+
+    private mutating func readMandate(_ field: String) throws(DecodingFault) -> Mandate? {
+        guard let cluster = try readIfKnown(field) else { return nil }
+        return Mandate(ClusterID(cluster), epoch: try readEpoch())
     }
 
     mutating func readLoss() throws(DecodingFault) -> PromotionLoss {

@@ -38,6 +38,7 @@ package struct Promotion: Sendable {
         let nodes = survivors.sorted()
         try Self.check(nodes, own)
         let all = [own] + others
+        let informed = own.knowing(others.map(\.news))
         let members = all.filter { $0.cluster == own.cluster }
         let newest = members.max { $0.applied < $1.applied } ?? own
         let made = Self.succession(madeBy: nodes, own, newest.configuration)
@@ -62,13 +63,14 @@ package struct Promotion: Sendable {
                 return
             }
         }
-        if let decided = made ?? all.compactMap({ Self.decision(of: $0, binding: own, nodes) }).first {
+        if let decided = made ?? all.compactMap({ Self.decision(of: $0, binding: informed, nodes) }).first {
             guard decided.isContinued(by: nodes) else { throw .otherSurvivors(decided.survivors.map(\.node)) }
             try Self.requireProspect(of: decided, all)
             // A node without a state does not know the old members, so it has not asked them.
             step = tentative?.successor == decided.successor && own.hasState ? .confirm(decided) : .wait(decided)
             return
         }
+        if own.hasState, let winner = informed.outranking { throw .superseded(by: winner.cluster) }
         if own.givesUpWaiting(with: nodes), let begun = own.successions.last {
             try Self.requireProspect(of: begun, all)
             if others.contains(where: { begun.survivors.member($0.node) != nil }) {
@@ -117,7 +119,7 @@ package struct Promotion: Sendable {
 
     private static func decision(of report: MemberReport, binding own: MemberReport, _ nodes: [NodeID]) -> Succession? {
         if case .founding(let decided) = report.standing, decided.predecessor == own.cluster { return decided }
-        guard let decided = report.succession(of: own.cluster), !own.ignores(decided.successor, given: report.successions)
+        guard let decided = report.succession(of: own.cluster), !own.disregards(report.epoch, report.successions)
         else { return nil }
         // A founder that this survivor has given up cannot hold it back by returning.
         let wasLeftOut = !nodes.contains(report.node) && own.standing.survivors.member(report.node) == nil
@@ -126,13 +128,15 @@ package struct Promotion: Sendable {
 
     /// Refuses to wait for a second survivor if none is going to follow the founder.
     private static func requireProspect(of made: Succession, _ all: [MemberReport]) throws(PromotionRefusal) {
-        guard all.contains(where: { $0.node == made.founder && $0.cluster == made.successor && $0.isTentative }) else { return }
+        guard let founder = all.first(where: { $0.node == made.founder && $0.cluster == made.successor && $0.isTentative })
+        else { return }
         let rest = all.filter { $0.node != made.founder && made.survivors.member($0.node) != nil }
         for report in rest {
             if report.cluster == made.successor { return }
             if case .following(let departure) = report.standing, departure.succession.successor == made.successor { return }
         }
-        guard rest.isEmpty || rest.contains(where: { $0.standing.survivors.member(made.founder) != nil }) else {
+        let willing = rest.filter { !$0.disregards(founder.epoch, founder.successions) }
+        guard rest.isEmpty || willing.contains(where: { $0.standing.survivors.member(made.founder) != nil }) else {
             throw .abandoned(made.founder)
         }
     }
@@ -145,7 +149,9 @@ package struct Promotion: Sendable {
         guard let waiting = reports.first(where: { $0.isTentative && $0.isRunning }), let begun = waiting.successions.last,
             !notices.contains(where: { $0.successor == begun.successor })
         else { return nil }
-        guard waiting.reaction(to: notices, start: 0) == nil else { throw .abandoned(begun.founder) }
+        if case .superseded? = waiting.reaction(hearing: all.map(\.news), start: 0)?.standing {
+            throw .abandoned(begun.founder)
+        }
         try requireOutage(before: waiting, all)
         return begun
     }

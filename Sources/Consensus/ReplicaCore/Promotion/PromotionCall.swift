@@ -3,6 +3,8 @@ package import Raft
 
 /// What one node asks of another in a promotion (docs/formats/promotion.md). Each call may be repeated.
 package enum PromotionCall: Hashable, Sendable {
+    /// Tells the news, and asks for a full report. Releases without epochs know only `survey` and `announce`.
+    case exchange(News)
     case survey
     /// The caller's cluster has superseded these.
     case announce([Succession])
@@ -26,6 +28,11 @@ package enum PromotionCall: Hashable, Sendable {
     package func encoded() -> [UInt8] {
         var bytes = [Self.layoutVersion]
         switch self {
+        case .exchange(let news):
+            bytes += [4]
+            bytes.append(fence: news.fence)
+            bytes.append(epoch: news.epoch)
+            bytes.append(successions: news.successions)
         case .survey: bytes += [1]
         case .announce(let successions):
             bytes += [2]
@@ -49,6 +56,8 @@ package enum PromotionCall: Hashable, Sendable {
             self = .step(
                 try reader.readCode("step"), of: ClusterID(try reader.readUInt64()), survivors: try reader.readSurvivors(),
                 keeping: try reader.readIndex("keeping"))
+        case 4:
+            self = .exchange(try News(reader.readFence(), epoch: reader.readEpoch(), successions: reader.readSuccessions()))
         case let code: throw .unknownCode(field: "call", code: UInt64(code))
         }
         try reader.expectEnd()
@@ -57,11 +66,20 @@ package enum PromotionCall: Hashable, Sendable {
 
 package enum PromotionAnswer: Hashable, Sendable {
     /// As the node is after the call.
+    case fullReport(MemberReport)
+    /// Only the fields that releases without epochs know.
     case report(MemberReport)
     case loss(PromotionLoss)
     /// The step does not fit what the node is doing now.
     case busy
     case failed(String)
+
+    package var report: MemberReport? {
+        switch self {
+        case .report(let report), .fullReport(let report): report
+        case .loss, .busy, .failed: nil
+        }
+    }
 
     package func encoded() -> [UInt8] {
         var bytes = [PromotionCall.layoutVersion]
@@ -69,6 +87,9 @@ package enum PromotionAnswer: Hashable, Sendable {
         case .report(let report):
             bytes += [1]
             bytes.append(report: report)
+        case .fullReport(let report):
+            bytes += [5]
+            bytes.append(fullReport: report)
         case .loss(let loss):
             bytes += [2]
             bytes.append(loss: loss)
@@ -88,6 +109,7 @@ package enum PromotionAnswer: Hashable, Sendable {
         case 2: self = .loss(try reader.readLoss())
         case 3: self = .busy
         case 4: self = .failed(try reader.readPromotionText("reason"))
+        case 5: self = .fullReport(try reader.readFullReport())
         case let code: throw .unknownCode(field: "answer", code: UInt64(code))
         }
         try reader.expectEnd()

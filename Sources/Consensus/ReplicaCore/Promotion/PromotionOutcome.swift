@@ -114,7 +114,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .otherSurvivors(let nodes):
             "This cluster is already being promoted, or was promoted, with the survivors \(list(nodes)). Repeat that command; only nodes that no longer answer may be left out."
         case .superseded(let successor):
-            "This node's cluster was superseded by cluster \(successor). Stop the node and run `rustfs-metadata rejoin`."
+            "This node's cluster was superseded by cluster \(successor). \(StopReason.advice(supersededBy: successor))."
         case .damagedFounder(let node):
             "Node \(node) has the newest log, but its store is damaged. Stop it and leave it out of the survivors, which loses the entries that only it has."
         case .noState: "The survivors have not received the cluster's metadata yet, so there is nothing to promote."

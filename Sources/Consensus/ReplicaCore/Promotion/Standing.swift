@@ -36,6 +36,13 @@ package struct Succession: Hashable, Sendable {
         nodes.contains(founder) && nodes.count >= min(2, survivors.count) && nodes.allSatisfy { survivors.member($0) != nil }
     }
 
+    /// A sole founder serves without a further command. If it starts much later than it decided, the operator may have gone back
+    /// to the old cluster, and must be asked again.
+    package func hasLapsed(at milliseconds: UInt64) -> Bool {
+        let lifetime: UInt64 = 600_000
+        return survivors.count == 1 && epoch > .zero && milliseconds > lifetime && milliseconds - lifetime > epoch.milliseconds
+    }
+
     /// The entry up to which a log of the predecessor is certain to agree with what the successor has kept.
     package func lastSharedIndex(with log: StoredLog) -> LogIndex {
         // Two logs that have entries of one term are equal up to the earlier of those entries.
@@ -53,7 +60,8 @@ package struct Succession: Hashable, Sendable {
 ///      └─► superseded ── rejoin ─► following
 /// ```
 ///
-/// Only the operator's `reinstate` makes a frozen or superseded node ordinary again.
+/// `reinstate` makes a frozen or superseded node ordinary again. A superseded one also resumes if it hears that the operator has
+/// chosen its cluster on another node.
 package enum Standing: Hashable, Sendable {
     case ordinary
     /// It takes no part in its cluster, so its log stays as it is.

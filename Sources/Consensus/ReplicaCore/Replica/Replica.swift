@@ -73,7 +73,7 @@ package struct Replica: Sendable {
         local.now = max(local.now, now)
         if case .stopped(let reason) = local.phase {
             if case .diverged = reason { local.finishApplying(after: event) }
-            if case .frozen = reason, case .halt(let next) = event, next != reason {
+            if reason.awaitsDecision, case .halt(let next) = event, next != reason {
                 local.phase = .stopped(next)
                 local.effects.append(.stopped(next))
             }
@@ -135,6 +135,7 @@ package struct Replica: Sendable {
             snapshots.logSizes.restart(at: genesis.index)
         case .stop: stop(.shutdown)
         case .halt(let reason): stop(reason)
+        case .decided(let epoch): local.decidedEpoch = max(local.decidedEpoch, epoch)
         case .confirmPromotion: local.promoteSurvivor(isConfirmed: true)
         }
         if let detail = local.divergence { stop(.diverged(detail)) }
@@ -372,7 +373,7 @@ package struct Replica: Sendable {
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .mistaken, .turnedAway, .unreachable,
             .logWritten, .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
-            .wallClock, .observed, .logSpace, .halt, .confirmPromotion,
+            .wallClock, .observed, .logSpace, .halt, .confirmPromotion, .decided,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -39,6 +39,19 @@ extension OutsideBodyStore {
         return isEverywhere
     }
 
+    /// Lists the mandates of a family of clusters, and adds `own` where it is missing. Stores that do not answer are skipped.
+    package func exchangeMandates(_ own: String?, family: String) async -> [String] {
+        let prefix = SuccessionNotice.prefix(about: family) + "epochs/"
+        var all: [String] = []
+        for client in (try? registeredClients()) ?? [] {
+            guard let page = try? await client.list(prefix: prefix, after: nil) else { continue }
+            let found = page.entries.filter { $0.key.hasPrefix(prefix) }.map { String($0.key.dropFirst(prefix.count)) }
+            if let own, !found.contains(own) { _ = try? await client.put(prefix + own, ByteBuffer()) }
+            all += found
+        }
+        return all
+    }
+
     /// Stores that do not answer are skipped.
     package func notice(about cluster: String) async -> SuccessionNotice? {
         // One listing may lack the withdrawal.

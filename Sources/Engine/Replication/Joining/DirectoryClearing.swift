@@ -19,7 +19,7 @@ package enum DirectoryClearing {
             try remove(try fileSystem.list(path).filter { $0 != markName && isOwn($0, in: found.part) }, in: path, fileSystem)
             try remove([markName], in: path, fileSystem)
         }
-        try remove([NodeIdentityFile.fileName], in: data, fileSystem)
+        try remove([NodeIdentityFile.fenceFileName, NodeIdentityFile.fileName], in: data, fileSystem)
         try remove([DirectoryPart.data.markName], in: data, fileSystem)
     }
 

@@ -156,6 +156,9 @@ extension RaftNode {
                 try storage.finding()
             }
             if let finding { replica.handle(.recalled(finding), at: BootClock.now) }
+            if let decided = contents.fence.decided, decided.cluster == contents.cluster {
+                replica.handle(.decided(decided.epoch), at: BootClock.now)
+            }
             if let reason = contents.standing.stopReason(in: contents.cluster) {
                 replica.handle(.halt(reason), at: BootClock.now)
             }
@@ -175,7 +178,7 @@ extension RaftNode {
                 configuration: informed, identity: contents.identity, identityFile: identityFile, storage: storage,
                 writer: try startThreads(log, applier, metrics, relay), applier: applier,
                 publication: publication, replica: replica, metrics: metrics, bodies: bodies,
-                promotion: PromotionState(contents.standing, ignored: contents.ignored))
+                promotion: PromotionState(contents.stance))
         } catch {
             store.close()
             throw error

@@ -5,26 +5,42 @@ import Raft
 import ReplicaCore
 import Synchronization
 
-/// How the nodes of a superseded cluster learn of it: they are told, they ask a member that has turned them away, or they find a
-/// notice in an outside store.
+/// How news of the operator's decisions travel: in calls, in their answers, and through the outside stores. `MemberReport` decides
+/// what follows from them.
 extension Promoter {
-    func heed(_ notices: [Succession]) async {
-        // Most notices change nothing, and must not get in the way of a step.
+    func heed(_ news: [News]) async {
+        // Most news change nothing, and must not get in the way of a step.
         guard let start = await onLoop({ $0.replica.local.start }), let before = await report(),
-            before.reaction(to: notices, start: start) != nil
+            let expected = before.reaction(hearing: news, start: start)
         else { return }
+        var heard = news
+        if case .superseded = expected.standing, before.isRunning, before.leader != before.node {
+            // A node that lags may not know yet that its cluster was reinstated. Asking saves it a restart.
+            let members = before.members.filter { !before.readers.contains($0.node) }
+            heard += await survey(members, timeoutMilliseconds: settings.consultMilliseconds).map(\.news)
+        }
         await exclusively { own in
-            guard let next = own.reaction(to: notices, start: start) else { return nil }
-            if case .superseded = next { node.promotion.values.withLock { $0.supersedingNotices = notices } }
-            try await adopt(next)
+            guard let next = own.reaction(hearing: heard, start: start) else { return nil }
+            if case .superseded(let winner) = next.standing,
+                let cause = heard.first(where: { $0.successions.last?.successor == winner })
+            {
+                node.promotion.values.withLock { $0.supersedingNews = cause }
+            }
+            try await adopt(next, own)
             return nil
         }
     }
 
-    /// A superseded node stops even if its disk cannot record that.
-    private func adopt(_ standing: Standing) async throws {
-        do { try await record(standing) } catch {
-            if case .superseded(let successor) = standing { await halt(.superseded(successor)) }
+    private func adopt(_ next: Stance, _ own: MemberReport) async throws {
+        do {
+            try await record(next.fence)
+            if next.standing != own.standing { try await record(next.standing) }
+        } catch {
+            // A superseded node stops and passes the news on, even if its disk cannot record them.
+            if case .superseded(let successor) = next.standing {
+                node.promotion.values.withLock { $0.stance = next }
+                await halt(.superseded(successor))
+            }
             throw error
         }
     }
@@ -33,29 +49,31 @@ extension Promoter {
         guard let own = await report(), own.version >= .sites else { return }
         // A follower leaves this to its leader. While it catches up, it may not know yet that the other cluster was abandoned.
         guard own.leader == nil || own.leader == own.node else { return }
-        await heed(await survey(own.members.filter { $0.node == member }, .survey).flatMap(\.notices))
+        await heed(await survey(own.members.filter { $0.node == member }).map(\.news))
     }
 
-    /// Runs until it is cancelled. A cluster that was never promoted makes no calls.
+    /// Runs until it is cancelled.
     func exchangeNotices() async {
         repeat {
-            if let notices = node.promotion.values.withLock({ $0.supersedingNotices }) {
-                // The old cluster may have gained members, even a quorum of them, that the survivors never heard of.
-                _ = await survey(await report()?.members ?? [], .announce(notices))
-            } else if case .frozen = node.promotion.standing {
-                await lookAround()
-            } else if let former = await onLoop({ $0.replica.local.formerMembers }) {
-                await tell(former)
+            let round = await onLoop { node -> (own: MemberReport, audience: [Member])? in
+                let topology: Topology = node.replica.local.topology
+                if node.promotion.stance == Stance(), topology.epoch == .zero, topology.predecessors.isEmpty { return nil }
+                let own = node.memberReport()
+                return (own, node.replica.local.audience(as: own))
             }
+            guard case let (own, audience)?? = round else { continue }
+            await heed([])
+            let news = own.news(relaying: node.promotion.values.withLock { $0.supersedingNews })
+            let reports = await survey(audience, telling: news) { await heed([$0.news]) }
+            await noteRivals(reports, among: audience)
         } while (try? await Task.sleep(for: .milliseconds(settings.noticeMilliseconds))) != nil
     }
 
-    private func tell(_ former: [Member]) async {
+    private func noteRivals(_ reports: [MemberReport], among audience: [Member]) async {
+        guard let own = await report() else { return }
         node.promotion.values.withLock { values in
-            values.rivals = values.rivals.filter { rival in former.contains { $0.node == rival.key } }
+            values.rivals = values.rivals.filter { rival in own.isRunning && audience.contains { $0.node == rival.key } }
         }
-        guard !former.isEmpty, let own = await report() else { return }
-        let reports = await survey(former, .announce(own.notices))
         for other in reports {
             let rival = own.isRival(of: other) ? other.cluster : nil
             if let rival, !node.rivals.contains(rival) {
@@ -65,12 +83,26 @@ extension Promoter {
             }
             node.promotion.values.withLock { $0.rivals[other.node] = rival }
         }
-        await heed(reports.flatMap(\.notices))
     }
 
-    /// Puts what `reinstate` has abandoned into the replicated state, once there is a leader.
+    /// Runs until it is cancelled. Writes wait for this, so it tries again quickly.
+    func commitDecisions() async {
+        var pause: Int64
+        repeat {
+            pause = settings.noticeMilliseconds
+            guard node.fence.decided != nil, let epoch = await report()?.pendingEpoch else { continue }
+            // Cancellation does not end this call, so it must be short.
+            if await node.ask(.changeTopology(.raiseEpoch(epoch)), timeoutMilliseconds: UInt64(pause)) == .done {
+                node.logger.notice("The cluster serves under a new epoch", metadata: ["epoch": "\(epoch)"])
+            } else {
+                pause /= 5
+            }
+        } while (try? await Task.sleep(for: .milliseconds(pause))) != nil
+    }
+
+    /// Puts what `reinstate` has abandoned into the replicated state, once there is a leader. It may have no epoch.
     func recordAbandoned() async {
-        for cluster in node.promotion.ignored {
+        for cluster in node.promotion.stance.ignored {
             while await onLoop({ $0.replica.local.topology.abandoned.contains(cluster) }) == false {
                 // Cancellation does not end this call, so it must be short.
                 let command = OperatorCommand.changeTopology(.abandon(cluster))
@@ -82,20 +114,19 @@ extension Promoter {
         }
     }
 
-    /// A frozen node asks whether a promotion has become final without it.
-    private func lookAround() async {
-        guard let own = await report() else { return }
-        let others = await survey(own.members + own.standing.survivors, .survey)
-        await heed(others.flatMap(\.notices))
-    }
-
     /// Runs until it is cancelled. The stores may be all that two sites can both reach.
     func exchangeNoticesThroughStores() async {
         var posted: Set<SuccessionNotice> = []
         repeat {
             guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
-                own.standing.stopReason(in: cluster) == nil
+                let family = await onLoop({ $0.replica.local.topology.family(of: cluster) })
             else { continue }
+            // Mandates are written before notices and read after them, so a node that a notice stops knows its epoch.
+            let notice = own.isRunning && own.heedsNoticesWithoutEpoch ? await engine.outside.notice(about: "\(cluster)") : nil
+            let keys = await engine.outside.exchangeMandates(own.news.fence.served?.key, family: "\(family)")
+            if let highest = keys.compactMap({ Mandate(key: $0) }).max() { await heed([News(Fence(served: highest))]) }
+            if let successor = notice.flatMap({ UInt64($0.successor) }) { await heed(storedSuccessor: ClusterID(successor)) }
+            guard node.promotion.standing.stopReason(in: cluster) == nil else { continue }
             let due =
                 own.notices.map {
                     SuccessionNotice(
@@ -105,14 +136,14 @@ extension Promoter {
             for notice in due.reversed() where !posted.contains(notice) {
                 if await engine.outside.post(notice) { posted.insert(notice) }
             }
-            guard let notice = await engine.outside.notice(about: "\(cluster)"), let successor = UInt64(notice.successor),
-                !own.ignored.contains(ClusterID(successor))
-            else { continue }
-            await exclusively { own in
-                // This notice does not name the survivors, so a node that has frozen meanwhile waits for a call.
-                if own.standing.stopReason(in: cluster) == nil { try await adopt(.superseded(by: ClusterID(successor))) }
-                return nil
-            }
         } while (try? await Task.sleep(for: .milliseconds(settings.storeNoticeMilliseconds))) != nil
+    }
+
+    private func heed(storedSuccessor successor: ClusterID) async {
+        await exclusively { own in
+            guard let standing = own.reaction(toStoredSuccessor: successor) else { return nil }
+            try await adopt(Stance(standing, fence: own.fence, ignored: own.ignored), own)
+            return nil
+        }
     }
 }

@@ -1,6 +1,7 @@
 import Backup
 import BodyIdentity
 import BodyReplication
+import Engines
 import FileAccess
 import KeyValueStore
 import Logging
@@ -18,7 +19,11 @@ extension Promoter {
     func answer(_ question: PromotionCall) async -> PromotionAnswer {
         switch question {
         case .survey: break
-        case .announce(let notices): await heed(notices)
+        case .announce(let notices): await heed([News(successions: notices)])
+        case .exchange(let news):
+            // A mere question must not lead to further calls.
+            if news != News() { await heed([news]) }
+            return await report().map { .fullReport($0) } ?? .busy
         case .step(let step, let cluster, let survivors, let last):
             let answer = await exclusively { own -> PromotionAnswer? in
                 guard own.cluster == cluster, survivors.contains(where: { $0.identity == own.identity }) else { return .busy }
@@ -60,7 +65,12 @@ extension Promoter {
             let succession = Succession(
                 predecessor: cluster, successor: ClusterID(.random(in: 1 ... .max)), fork: end,
                 committed: min(own.applied, end.index), founder: own.node, survivors: survivors)
-            try await record(.founding(succession))
+            let others = await survey(survivors)
+            guard others.count + 1 == survivors.count else { return .busy }
+            let next = own.founding(
+                succession, among: others, at: LocalEngineConfiguration.systemClock(), random: .random(in: 0 ... .max))
+            try await record(next.fence)
+            try await record(next.standing)
         case (.recall, .following(let departure)) where departure.end != nil && !own.hasState:
             // A node that has got the state meanwhile may be counted on as a voter, and must keep it.
             await halt(.reopening)
@@ -68,7 +78,7 @@ extension Promoter {
             try await record(.returning(departure, survivors: survivors))
         case (.follow, _):
             guard let start = await onLoop({ $0.replica.local.start }),
-                let next = own.reaction(among: await survey(own.members + survivors, .survey), start: start)
+                let next = own.reaction(among: await survey(own.members + survivors), start: start)
             else { return .busy }
             try await record(next)
         case (.confirm, _):
@@ -85,10 +95,18 @@ extension Promoter {
     func record(_ standing: Standing) async throws {
         // The thread that writes the identity in all other cases.
         let cluster = try await node.snapshotThread.runIfActive { [node] in try node.identityFile.record(standing).cluster }
-        node.promotion.values.withLock { $0.standing = standing }
+        node.promotion.values.withLock { $0.stance.standing = standing }
         let reason = standing.stopReason(in: cluster) ?? .reopening
         node.logger.notice("The node has taken a step of a promotion", metadata: ["state": "\(reason)"])
         await halt(reason)
+    }
+
+    func record(_ fence: Fence) async throws {
+        try await node.snapshotThread.runIfActive { [node] in try node.identityFile.record(fence) }
+        _ = await onLoop { node in
+            node.promotion.values.withLock { $0.stance.fence = fence }
+            if let epoch = node.memberReport().pendingEpoch { node.handle(.decided(epoch)) }
+        }
     }
 
     func halt(_ reason: StopReason) async {

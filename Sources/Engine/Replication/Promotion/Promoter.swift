@@ -1,4 +1,5 @@
 import BodyReplication
+import MetadataState
 import NIOCore
 import PeerTransport
 package import Raft
@@ -22,7 +23,7 @@ struct Promoter: Sendable {
             guard let own = await report() else { break }
             try Promotion.check(survivors, own)
             let former = own.isTentative ? await onLoop({ $0.replica.local.topology.predecessors.flatMap(\.members) }) : nil
-            let others = await survey(own.members + (former ?? []), .survey)
+            let others = await survey(own.members + (former ?? []))
             let promotion = try Promotion(survivors: survivors, own: own, others: others)
             let (founder, reports) = (promotion.founder, [own] + others)
             switch promotion.step {
@@ -96,9 +97,7 @@ struct Promoter: Sendable {
 
     /// Nil: the node is closed.
     func report() async -> MemberReport? {
-        await onLoop {
-            MemberReport($0.replica.local, standing: $0.promotion.standing, ignored: $0.promotion.ignored, at: BootClock.now)
-        }
+        await onLoop { $0.memberReport() }
     }
 
     func onLoop<Value: Sendable>(_ body: @escaping @Sendable (RaftNode) -> Value) async -> Value? {
@@ -106,14 +105,24 @@ struct Promoter: Sendable {
     }
 
     /// The reports of the other nodes that answer, sorted by node.
-    func survey(_ members: [Member], _ question: PromotionCall) async -> [MemberReport] {
-        await withTaskGroup(of: PromotionAnswer?.self) { group in
+    ///
+    /// - Parameter each: gets a report as it arrives, so that a node that hangs delays nothing.
+    func survey(
+        _ members: [Member], telling news: News = News(), timeoutMilliseconds: Int64? = nil,
+        each: (MemberReport) async -> Void = { _ in }
+    ) async -> [MemberReport] {
+        let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
+        let timeout = timeoutMilliseconds ?? settings.surveyMilliseconds
+        return await withTaskGroup(of: MemberReport?.self) { group in
             var asked: Set = [node.identity]
             for member in members where asked.insert(member.identity).inserted {
-                group.addTask { await call(member, question, timeoutMilliseconds: settings.surveyMilliseconds) }
+                group.addTask { await caller.exchange(news, with: PeerContact(member), timeoutMilliseconds: timeout) }
             }
             var reports: [MemberReport] = []
-            for await case .report(let report)? in group { reports.append(report) }
+            for await case let report? in group {
+                reports.append(report)
+                await each(report)
+            }
             return reports.sorted { $0.node < $1.node }
         }
     }
@@ -123,6 +132,27 @@ struct Promoter: Sendable {
         let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
         let bytes = await caller.call(PeerContact(member), question.encoded(), timeoutMilliseconds: timeoutMilliseconds)
         return bytes.flatMap { try? PromotionAnswer(decoding: $0) }
+    }
+}
+
+extension RaftNode {
+    /// On the node's loop.
+    func memberReport() -> MemberReport {
+        let own = promotion.stance
+        return MemberReport(replica.local, standing: own.standing, ignored: own.ignored, fence: own.fence, at: BootClock.now)
+    }
+}
+
+extension PeerCaller {
+    /// A release without epochs gets only the successions.
+    func exchange(_ news: News, with peer: PeerContact, timeoutMilliseconds: Int64) async -> MemberReport? {
+        let earlier: PromotionCall = news.successions.isEmpty ? .survey : .announce(news.successions)
+        let bytes = await call(
+            peer, PromotionCall.exchange(news).encoded(), or: earlier.encoded(), timeoutMilliseconds: timeoutMilliseconds)
+        guard let bytes, let answer = try? PromotionAnswer(decoding: bytes) else { return nil }
+        // It has hung up for another reason, and this report lacks its epoch.
+        if case .report(let report) = answer, report.version >= .epochs { return nil }
+        return answer.report
     }
 }
 
@@ -171,6 +201,7 @@ extension ReplicatedEngine {
             }
         }
         node.promotion.spawn { await $0.exchangeNotices() }
+        node.promotion.spawn { await $0.commitDecisions() }
         node.promotion.spawn { await $0.recordAbandoned() }
         node.promotion.spawn { await $0.exchangeNoticesThroughStores() }
     }

@@ -30,7 +30,12 @@ package struct PromotionOpening {
         case .ordinary, .frozen: return
         case .superseded(let successor):
             throw RaftNodeError.identity(.superseded(directory: configuration.dataDirectory, cluster: cluster, by: successor))
-        case .founding(let succession):
+        case .founding(var succession):
+            succession.epoch = contents.fence.rank(of: succession.successor)
+            if succession.hasLapsed(at: LocalEngineConfiguration.systemClock()), try isUntouched(by: succession) {
+                try file.record(.frozen(survivors: succession.survivors, end: succession.fork))
+                return
+            }
             try ObjectDataStore.keepOrphans(in: bodiesPath, fileSystem: configuration.fileSystem)
             try refound(succession, contents.identity)
             try Shelf(of: cluster, number: contents.startCount, configuration).putAway(keepsStore: true)
@@ -53,6 +58,13 @@ package struct PromotionOpening {
         var options = configuration.store
         if options.log == nil { options.log(to: configuration.logger) }
         return try StateStorage(paths: configuration.statePaths, options: options, fileSystem: configuration.fileSystem)
+    }
+
+    /// Whether the store still holds only what the old cluster has committed.
+    private func isUntouched(by succession: Succession) throws -> Bool {
+        let replay = try TailReplay(try makeStorage(), configuration)
+        defer { replay.store.close() }
+        return replay.machine.state.cluster == succession.predecessor && replay.machine.appliedIndex <= succession.committed
     }
 
     /// An entry may have been acknowledged without this node knowing it as committed, so the founder applies all of them.

@@ -6,7 +6,7 @@ import Synchronization
 final class PromotionState: Sendable {
     struct Values {
         /// As on the disk.
-        var standing: Standing
+        var stance: Stance
         var promoter: Promoter?
         var tasks: [UInt64: Task<Void, Never>] = [:]
         var taskCount: UInt64 = 0
@@ -16,19 +16,16 @@ final class PromotionState: Sendable {
         var suspects: Set<NodeID> = []
         /// The cluster of each former member that was last seen in a rival.
         var rivals: [NodeID: ClusterID] = [:]
-        /// The notices that have superseded this node, which it passes on for as long as it runs.
-        var supersedingNotices: [Succession]?
+        /// What has superseded this node, which it passes on for as long as it runs.
+        var supersedingNews: News?
     }
 
     let values: Mutex<Values>
-    let ignored: [ClusterID]
 
-    init(_ standing: Standing, ignored: [ClusterID]) {
-        values = Mutex(Values(standing: standing))
-        self.ignored = ignored
-    }
+    init(_ stance: Stance) { values = Mutex(Values(stance: stance)) }
 
-    var standing: Standing { values.withLock { $0.standing } }
+    var stance: Stance { values.withLock { $0.stance } }
+    var standing: Standing { stance.standing }
 
     /// Starts work that `close` cancels and waits for. - Returns: false if the node is not running.
     @discardableResult
@@ -65,6 +62,8 @@ final class PromotionState: Sendable {
 }
 
 extension RaftNode {
+    package var fence: Fence { promotion.stance.fence }
+
     /// See `MemberReport.isRival`.
     package var rivals: [ClusterID] { promotion.values.withLock { Set($0.rivals.values) }.sorted { $0.rawValue < $1.rawValue } }
 }
@@ -73,6 +72,8 @@ extension RaftNode {
 package struct PromotionSettings: Sendable {
     /// A node that takes longer to report counts as unreachable.
     package var surveyMilliseconds: Int64 = 3000
+    /// Before a follower stops, it waits this long for members that may know of a later decision.
+    package var consultMilliseconds: Int64 = 300
     /// For a step, which may look at every body.
     package var stepMilliseconds: Int64 = 1_800_000
     /// Between the notices to former members.

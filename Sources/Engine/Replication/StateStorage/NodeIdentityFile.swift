@@ -19,6 +19,10 @@ package struct NodeIdentityFile: Sendable {
         package var standing = Standing.ordinary
         /// The successors of its cluster that the operator has given up.
         package var ignored: [ClusterID] = []
+        /// From the file beside the identity.
+        package var fence = Fence()
+
+        package var stance: Stance { Stance(standing, fence: fence, ignored: ignored) }
 
         /// The node is between two clusters, and its store or log may be set aside.
         package var isMoving: Bool { standing.stopReason(in: cluster) == .reopening }
@@ -32,8 +36,8 @@ package struct NodeIdentityFile: Sendable {
 
     package static let fileName = "IDENTITY"
 
-    private let directory: String
-    private let fileSystem: any FileSystem
+    let directory: String
+    let fileSystem: any FileSystem
 
     package var path: String { "\(directory)/\(Self.fileName)" }
 
@@ -52,7 +56,10 @@ package struct NodeIdentityFile: Sendable {
             guard error.code == .notFound else { throw .fileSystem(error) }
             return nil
         }
-        return bytes == Self.singleNodeBytes ? nil : try Contents(decoding: bytes, path: path)
+        guard bytes != Self.singleNodeBytes else { return nil }
+        var contents = try Contents(decoding: bytes, path: path)
+        if contents.cluster != nil { contents.fence = try loadFence(of: contents.identity) }
+        return contents
     }
 
     /// For a single node. Releases that know nothing of marks would write to data of any version, but they do refuse an identity of an
@@ -136,7 +143,7 @@ package struct NodeIdentityFile: Sendable {
         return try store(contents)
     }
 
-    private func existing() throws(NodeIdentityError) -> Contents {
+    func existing() throws(NodeIdentityError) -> Contents {
         guard let contents = try load() else { throw .missing(path: path) }
         return contents
     }
@@ -176,7 +183,7 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
         case .removed(let directory, let node, let cluster):
             "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used. After a promotion, keep this mx_path while `site lost` lists objects (docs/operations/lost-bodies.md)"
         case .superseded(let directory, let cluster, let successor):
-            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). Run `rustfs-metadata rejoin` to list what was lost and join that cluster, or `rustfs-metadata reinstate` if it is gone for good. A reader needs an empty directory instead. See docs/operations/sites.md"
+            "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). \(StopReason.advice(supersededBy: successor))"
         }
     }
 }

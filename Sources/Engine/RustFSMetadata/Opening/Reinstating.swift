@@ -8,8 +8,9 @@ extension ReplicatedMetadataEngine {
     ///
     /// - Parameters:
     ///   - directory: The node's data directory.
-    ///   - clusterID: The promoted cluster to give up, with all its writes. It is required for a superseded node, whose error
-    ///     names it. Make sure that this cluster no longer runs.
+    ///   - clusterID: The cluster to give up, with all its writes. It is required for a superseded node, whose error
+    ///     names it. Its nodes stop when they learn that this node's cluster serves again, and keep their data. Below cluster
+    ///     version 14 you must stop them yourself.
     /// - Throws: ``MetadataError/Code/membershipRefused`` if the node has already left its old cluster.
     public static func reinstate(directory: String, abandoning clusterID: UInt64? = nil) async throws(MetadataError) {
         let directory = AbsolutePath.of(directory)
