@@ -43,6 +43,43 @@ struct BootstrapTests {
         #expect(cluster.nodes.allSatisfy { (Self.genesis($0) == nil) == isDialled })
     }
 
+    @Test("A node that is alone in its list waits for members elsewhere too", arguments: [false, true])
+    func alone(isDialled: Bool) throws {
+        var settings = TestCluster.settings
+        settings.bootstrapWaitMilliseconds = 1000
+        let cluster = TestCluster()
+        try cluster.add(TestNode(NodeID(1), incarnation: 101, configured: TestCluster.configured(1), settings: settings))
+        cluster.run(milliseconds: 900)
+        if isDialled { cluster[1].handle(.mistaken, at: cluster.now) }
+        cluster.run(milliseconds: 2000)
+        #expect((cluster.leader == nil) == isDialled)
+    }
+
+    @Test("An empty node that has met a cluster does not bootstrap after a restart")
+    func remembersCluster() throws {
+        let cluster = TestCluster()
+        let first = try cluster.add(Self.node(1))
+        first.handle(.mistaken, at: cluster.now)
+        first.crash()
+        try first.begin(at: cluster.now)
+        for id: UInt64 in [2, 3] { try cluster.add(Self.node(id)) }
+        cluster.run(milliseconds: 2000)
+        #expect(cluster.nodes.allSatisfy { Self.genesis($0) == nil })
+    }
+
+    @Test("An encounter bars only an empty node, and only an unrelated cluster is a rival")
+    func encounters() {
+        let (own, old, other) = (ClusterID(1), ClusterID(2), ClusterID(3))
+        let cases: [(ClusterID?, Bool, ClusterID?, Encounter)] = [
+            (nil, false, nil, .barsBootstrap), (nil, false, other, .barsBootstrap), (nil, true, other, .nothing),
+            (own, true, nil, .nothing), (own, true, own, .nothing), (own, true, old, .nothing),
+            (own, true, other, .rival(other)),
+        ]
+        for (cluster, hasData, met, expected) in cases {
+            #expect(Encounter(own: cluster, hasData: hasData, other: met, predecessors: [old]) == expected)
+        }
+    }
+
     @Test("As long as one configured node is not heard from nothing is founded, and the state says who is missing")
     func missing() throws {
         let cluster = TestCluster()

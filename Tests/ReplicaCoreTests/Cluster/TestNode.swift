@@ -94,7 +94,8 @@ final class TestNode {
             ReplicaStart(
                 identity: identity, start: start, stored: log.stored, state: machine.state,
                 snapshot: snapshots.last?.description, configured: configured, joined: joined,
-                seed: identity.node.rawValue &* 7919 &+ start), settings: settings)
+                seed: identity.node.rawValue &* 7919 &+ start, hasMetCluster: notes.contains(.bootstrap(.clusterExists))),
+            settings: settings)
         if let finding { replica?.handle(.recalled(finding), at: now) }
         perform(at: now)
     }

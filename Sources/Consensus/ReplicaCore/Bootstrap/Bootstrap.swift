@@ -14,8 +14,10 @@ package enum BootstrapState: Hashable, Sendable {
     case withData(FoundingObstacle)
     /// The genesis is being written.
     case founding
-    /// A cluster exists, or none is configured here: the node waits to be added.
+    /// Another node is about to found the cluster with its data, and will add this one.
     case waiting
+    /// The node must never bootstrap. The driver keeps that for `ReplicaStart.hasMetCluster`.
+    case clusterExists
 }
 
 /// How the configured nodes of a fresh cluster agree that it begins.

@@ -6,7 +6,9 @@ extension LocalNode {
         if soleFounder != nil { return takeWithData(envelope) }
         let sender = envelope.from.node
         switch envelope.message {
-        case .bootstrap(let report): receive(report, from: envelope.from)
+        case .bootstrap(let report):
+            receive(report, from: envelope.from)
+            if case .waiting = phase, envelope.cluster != nil { giveUpBootstrap() }
         case .status(let status):
             peers.took(status, from: sender, commit: core.commit)
             // A leader that is about to add this node asks like this.
@@ -64,12 +66,27 @@ extension LocalNode {
 
     /// A member knows another disk under this node's id, so a cluster exists.
     mutating func learnOfCluster(from member: NodeID) {
-        if soleFounder == nil { waitToBeAdded() } else { heard(.cluster, of: member) }
+        if soleFounder == nil { giveUpBootstrap() } else { heard(.cluster, of: member) }
     }
 
     /// All configured nodes may have lost their disks, while the cluster lives on in members that joined later.
     mutating func wasMistaken() {
-        if case .bootstrapping = phase, soleFounder == nil { waitToBeAdded() }
+        switch phase {
+        case .bootstrapping, .waiting: if encounter(with: nil) == .barsBootstrap { giveUpBootstrap() }
+        case .founding, .member, .stopped: break
+        }
+    }
+
+    private mutating func giveUpBootstrap() {
+        guard !hasMetCluster, configured.contains(where: { $0.node == id }) else { return }
+        (phase, hasMetCluster) = (.waiting, true)
+        effects.append(.note(.bootstrap(.clusterExists)))
+    }
+
+    /// A node that is alone in its list gets no report that would end its wait.
+    mutating func foundAloneIfDue() {
+        guard case .bootstrapping(let bootstrap) = phase, bootstrap.others.isEmpty, !listensForMembers() else { return }
+        if case .found(let genesis)? = bootstrap.decision { found(genesis) }
     }
 
     /// Gives such members time to dial. Nobody can found before this node has taken the others' reports, which they repeat.
@@ -142,11 +159,12 @@ extension LocalNode {
 
 extension ReplicaStart {
     /// Where a node whose state belongs to no cluster begins.
-    var emptyPhase: LocalNode.Phase {
+    func emptyPhase(_ settings: ReplicaSettings) -> LocalNode.Phase {
+        if hasMetCluster, state.applied == .zero { return .waiting }
         let own = Founder(identity, start: start)
         let address = configured.first { $0.node == own.node }?.address ?? []
         let isAlone = configured.count == 1 && configured[0].node == own.node
-        if state.applied > .zero || isAlone {
+        if state.applied > .zero || isAlone && settings.bootstrapWaitMilliseconds == 0 {
             // What is here must not be outvoted by nodes that have nothing: it is the only voter, and adds the others itself.
             let genesis = Genesis(
                 cluster: ClusterID(fingerprint: [own]), index: max(state.applied, LogIndex(1)),

@@ -55,7 +55,9 @@ package struct LocalNode: Sendable {
     var clocks = MemberClocks()
     /// The driver has told what the wall clock says.
     var hasWallClock = false
-    /// When this empty node first heard of another one.
+    /// It would have bootstrapped, but has learned that a cluster exists.
+    package internal(set) var hasMetCluster: Bool
+    /// When this empty node first heard of another one, or started if its list has no other.
     var listensSince: ClockReading?
     /// A node that is about to become a member.
     private(set) var newcomer: ConfiguredNode?
@@ -88,7 +90,8 @@ package struct LocalNode: Sendable {
         sessions = begin.state.sessions
         restore = begin.state.restore
         topology = begin.state.topology
-        phase = cluster == nil ? begin.emptyPhase : .member
+        phase = cluster == nil ? begin.emptyPhase(settings) : .member
+        hasMetCluster = begin.hasMetCluster
         var stored = begin.stored
         if genesis != nil {
             stored.applied = applied
@@ -107,6 +110,7 @@ package struct LocalNode: Sendable {
         beginHealth()
         emitContacts()
         if case .founding(let genesis) = phase { effects.append(.log(.found(genesis))) }
+        if case .waiting = phase, hasMetCluster { effects.append(.note(.bootstrap(.clusterExists))) }
         if let soleFounder { effects.append(.note(.bootstrap(soleFounder.state))) }
     }
 

@@ -231,6 +231,8 @@ package struct Replica: Sendable {
             logWrites.watch(&local)
             local.askForClocks()
             local.watchPeers()
+        } else {
+            local.foundAloneIfDue()
         }
         proposals.tick(&local)
         reads.tick(&local)

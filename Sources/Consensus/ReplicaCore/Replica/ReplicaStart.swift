@@ -22,13 +22,15 @@ package struct ReplicaStart: Sendable {
     package var seed: UInt64
     /// What is known of this node's bodies.
     package var bodies: BodyReport
+    /// An earlier start has noted `BootstrapState.clusterExists`.
+    package var hasMetCluster: Bool
     /// What `reinstate` has decided on this node.
     package var decidedEpoch = Epoch.zero
 
     package init(
         identity: NodeIdentity, start: UInt64, stored: StoredLog, state: ReplicatedState, snapshot: SnapshotDescription?,
         configured: [ConfiguredNode], joined: ClusterID? = nil, logByteCount: UInt64 = 0, seed: UInt64,
-        bodies: BodyReport = .whole
+        bodies: BodyReport = .whole, hasMetCluster: Bool = false
     ) {
         self.identity = identity
         self.start = start
@@ -40,6 +42,7 @@ package struct ReplicaStart: Sendable {
         self.logByteCount = logByteCount
         self.seed = seed
         self.bodies = bodies
+        self.hasMetCluster = hasMetCluster
     }
 
     /// A snapshot that the log goes on behind.

@@ -143,13 +143,15 @@ extension RaftNode {
             let (log, recovered) = try openLog(configuration, contents, machine, storage, isKnown: isKnown)
             let stored = recovered.stored(applied: machine.appliedIndex)
             let newest = try failing(RaftNodeError.state) { () throws(StateStorageError) in try storage.newestSnapshot() }
+            let hasMetCluster = try contents.cluster == nil && configuration.hasMetCluster()
             var replica: Replica
             do throws(ReplicaStartError) {
                 replica = try Replica(
                     ReplicaStart(
                         identity: contents.identity, start: contents.startCount, stored: stored, state: machine.state,
                         snapshot: newest, configured: informed.configuredNodes, joined: contents.cluster,
-                        logByteCount: log.byteCount, seed: .random(in: 0 ... .max), bodies: .unknown),
+                        logByteCount: log.byteCount, seed: .random(in: 0 ... .max), bodies: .unknown,
+                        hasMetCluster: hasMetCluster),
                     settings: configuration.replica)
             } catch { throw RaftNodeError.start(error) }
             let finding = try failing({ RaftNodeError.state(.fileSystem($0)) }) { () throws(FileSystemError) in

@@ -107,6 +107,8 @@ extension RaftNode {
             logger.log(
                 level: obstacle.isPassing ? .notice : .error, "This node has data and cannot bootstrap a cluster yet",
                 metadata: ["reason": "\(obstacle)"])
+        case .clusterExists:
+            logger.warning("This node will not bootstrap a second cluster", metadata: ["reason": "\(clusterExistsReason)"])
         case .founding: logger.notice("Bootstrapped the cluster")
         case .waiting: logger.notice("This node is empty and is waiting to be added to the cluster")
         }

@@ -65,14 +65,12 @@ extension RaftNode: PeerTransportDelegate {
 
     package func refused(_ peer: PeerIdentity, reason: PeerRefusal) {
         handle(.refused(NodeIdentity(NodeID(peer.node), Incarnation(peer.incarnation))))
-        if reason == .notThisIncarnation, peer.cluster != nil {
-            handle(.mistaken)
-            actSoon()
-        }
+        if reason == .notThisIncarnation, let cluster = peer.cluster { meet(NodeID(peer.node), of: ClusterID(cluster)) }
     }
 
     package func refused(by node: UInt64, reason: PeerRefusal) {
         if reason == .wrongCluster { promotion.suspect(NodeID(node)) }
+        if reason == .notThisIncarnation { probe(replica.local.members.filter { $0.node.rawValue == node }) }
         guard let refusal = MessageRefusal(reason) else { return }
         if refusal == .removed, isTurnedAway(by: node) { handle(.turnedAway) }
         handle(.refusedBy(NodeID(node), refusal))

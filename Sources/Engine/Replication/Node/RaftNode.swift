@@ -79,6 +79,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let metrics: ReplicationMetrics
     let bodies: BodyExchange
     let promotion: PromotionState
+    /// When each unrelated cluster was last met.
+    let encounters = Mutex<[ClusterID: ClockReading]>([:])
     private let group: MultiThreadedEventLoopGroup
     private let inbox = Mutex(Inbox())
     private let removal = Atomic<Bool>(false)
@@ -378,7 +380,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     package func start() async throws -> SocketAddress {
         do {
             let address = try await loop.flatSubmit { [self] in
-                transport.start(
+                transport.answerStrayCall = { [unowned self] in answerStrayCall(from: $0) }
+                return transport.start(
                     host: configuration.listenHost, port: configuration.listenPort, delegate: self,
                     bulkDelegate: bulkLanes, admission: { [unowned self] in admission(of: $0) })
             }.get()
@@ -484,6 +487,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             if notes.isNews(note, at: BootClock.now) { write(note) }
             // A peer that breaks the protocol may begin anew.
             if case .invalidMessage(let sender, _) = note { transport.disconnect(sender.rawValue) }
+            if case .bootstrap(.clusterExists) = note { rememberCluster() }
         case .stopped(let reason): stopped(reason)
         }
     }

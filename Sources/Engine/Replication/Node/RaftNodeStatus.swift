@@ -189,6 +189,7 @@ extension RaftNode {
             if case .withData(let obstacle) = bootstrap.state { return (.bootstrapping, "\(obstacle)") }
             fallthrough
         case .founding: return (.bootstrapping, "the cluster is not bootstrapped yet")
+        case .waiting where replica.local.hasMetCluster: return (.waiting, clusterExistsReason)
         case .waiting: return (.waiting, "this node is waiting to be added to a cluster")
         case .stopped(let reason): return (.stopped, "\(reason)")
         case .member: break
