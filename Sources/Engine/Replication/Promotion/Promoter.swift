@@ -201,6 +201,7 @@ extension ReplicatedEngine {
             }
         }
         node.promotion.spawn { await $0.exchangeNotices() }
+        node.promotion.spawn { await $0.node.probeFormerMembers() }
         node.promotion.spawn { await $0.commitDecisions() }
         node.promotion.spawn { await $0.recordAbandoned() }
         node.promotion.spawn { await $0.exchangeNoticesThroughStores() }

@@ -65,7 +65,9 @@ extension RaftNode {
     package var fence: Fence { promotion.stance.fence }
 
     /// See `MemberReport.isRival`.
-    package var rivals: [ClusterID] { promotion.values.withLock { Set($0.rivals.values) }.sorted { $0.rawValue < $1.rawValue } }
+    package var rivals: [ClusterID] {
+        promotion.values.withLock { Set($0.rivals.values) }.union(strangers).sorted { $0.rawValue < $1.rawValue }
+    }
 }
 
 /// The waits of promotion and fencing, in milliseconds.
