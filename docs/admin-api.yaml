@@ -554,7 +554,7 @@ paths:
   /autopilot/plan:
     post:
       summary: Set or change the plan
-      description: An omitted field keeps its value. The first plan needs `voters`. Returns 409 if the plan changes at the same time.
+      description: An omitted field keeps its value. The first plan needs `voters`. Lowering their number makes the surplus voters learners. Returns 409 if the plan changes at the same time.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -1755,7 +1755,10 @@ components:
         founder: { $ref: "#/components/schemas/NodeID" }
         last_index: { type: integer }
         last_entry_time: { type: string }
-        lag_ms: { type: integer, description: "The last known lag." }
+        last_contact_time: { type: string, description: "When the founder last heard a leader. Absent if it has restarted since, or runs an earlier release." }
+        since_last_contact_ms: { type: integer, description: "How long ago that was." }
+        lag_ms: { type: integer, description: "The founder's lag at that contact. It says nothing about later writes." }
+        conditions: { type: array, items: { type: string }, description: "What the other fields take for granted, as sentences. Absent once the promotion has begun." }
         keeps_acknowledged_writes: { type: boolean, description: "Every quorum of the old voters includes a survivor." }
         skipped_restore: { type: integer, description: "The log ends before this entry, a restore whose file no survivor has." }
         lost_bodies: { type: integer, description: "Absent once the promotion has begun." }

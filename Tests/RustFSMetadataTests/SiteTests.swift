@@ -125,6 +125,7 @@ final class SiteTests {
             west = try await open(joining)
             let preview = try await west.promote(survivors: [2])
             #expect(preview.stage == .preview && !preview.keepsAcknowledgedWrites)
+            #expect(preview.timeSinceLastContact == nil && preview.lag == nil && !preview.conditions.isEmpty)
             try await eventually {
                 if await west.needsReopening() {
                     await west.close()

@@ -109,7 +109,12 @@ package struct PromotionDocument: Codable, Sendable, Equatable {
     package var founder: UInt64
     package var lastIndex: UInt64
     package var lastEntryTime: String?
-    /// The last that was known.
+    /// When the founder last heard a leader, and how long ago that is.
+    package var lastContactTime: String?
+    package var sinceLastContactMs: UInt64?
+    /// What the other fields take for granted.
+    package var conditions: [String]?
+    /// At the last contact.
     package var lagMs: UInt64?
     /// The survivors meet every quorum of the old voters.
     package var keepsAcknowledgedWrites = false

@@ -42,7 +42,7 @@ extension ReplicatedEngine: PromotionAdministration {
     package func promote(_ request: PromotionRequest) async throws(AdminError) -> PromotionDocument {
         do throws(PromotionRefusal) {
             let survivors = request.survivors.map { NodeID($0) }
-            return PromotionDocument(try await promote(survivors: survivors, acceptsLoss: request.acceptLoss))
+            return PromotionDocument(try await promote(survivors: survivors, acceptsLoss: request.acceptLoss), at: clusterTime)
         } catch {
             let message = error.description.asSentence
             throw error.isInvalid
@@ -61,7 +61,7 @@ extension ReplicatedEngine: PromotionAdministration {
 }
 
 extension PromotionDocument {
-    fileprivate init(_ outcome: PromotionOutcome) {
+    fileprivate init(_ outcome: PromotionOutcome, at now: UInt64) {
         let stage: Stage =
             switch outcome.stage {
             case .preview: .preview
@@ -75,7 +75,10 @@ extension PromotionDocument {
         excluded = outcome.excluded.map(\.rawValue)
         warnings = outcome.warnings.isEmpty ? nil : outcome.warnings
         clusterId = outcome.cluster.map { "\($0)" }
+        sinceLastContactMs = outcome.silenceMilliseconds
+        lastContactTime = sinceLastContactMs.map { ISODate.text(milliseconds: now - min(now, $0)) }
         guard let loss = outcome.loss else { return }
+        conditions = outcome.conditions
         lastEntryTime = loss.lastEntryMilliseconds.map { ISODate.text(milliseconds: $0) }
         skippedRestore = loss.skippedRestore?.rawValue
         lostBodies = UInt64(loss.bodyCount)

@@ -46,6 +46,9 @@ extension LocalNode {
         peers.lag.notedAt.flatMap { peers.lag.milliseconds(behind: core.lastIndex, at: $0) }
     }
 
+    /// The age of `lastKnownLagMilliseconds`: the time since this node led or heard a leader. Nil: it has not since it started.
+    package func silenceMilliseconds(at now: ClockReading) -> UInt64? { peers.lag.notedAt.map { now.milliseconds(since: $0) } }
+
     /// On the leader: the member's log is so close in time that it could vote without holding writes up.
     package func keepsUp(_ node: NodeID) -> Bool {
         guard let progress = core.progress(of: node), progress.state == .replicate, version >= .sites,

@@ -58,6 +58,7 @@ package struct MemberReport: Hashable, Sendable {
         // A promotion accounts for the log and the bodies itself, across all survivors.
         lacks = local.lacks(of: local.id, at: now).subtracting([.log, .bodies]).rawValue
         lagMilliseconds = local.lastKnownLagMilliseconds
+        silenceMilliseconds = local.silenceMilliseconds(at: now)
     }
 
     /// Adds what the replicated state says about promotions.

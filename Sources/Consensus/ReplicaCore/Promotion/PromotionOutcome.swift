@@ -19,14 +19,32 @@ package struct PromotionOutcome: Sendable {
     /// The last entry of the old cluster that is kept.
     package var lastIndex: LogIndex
     package var keepsAcknowledgedWrites: Bool
+    /// The founder's lag at its last contact with a leader, and the time since then.
     package var lagMilliseconds: UInt64?
+    package var silenceMilliseconds: UInt64?
     /// Members that answer, and will be superseded because they are no survivors.
     package var excluded: [NodeID]
     package var warnings: [String]
     /// Nil: this call has not looked at the old state.
     package var loss: PromotionLoss?
 
-    package init(_ stage: Stage, _ promotion: Promotion, loss: PromotionLoss? = nil) {
+    /// What the other fields take for granted, because no survivor can check it.
+    package var conditions: [String] {
+        guard loss != nil else { return [] }
+        var all = ["The lag is that of the last contact with a leader. It says nothing about writes since then."]
+        if keepsAcknowledgedWrites {
+            all.append(
+                "Acknowledged strong writes are kept only if the other nodes were not promoted too, no survivor runs on an older copy of its disk, and their bodies are not listed as lost. Eventual writes may be lost."
+            )
+        }
+        return all + [
+            "A large body counts as present if a survivor has its file or it is in an outside store. It is kept only if that copy is readable, which was not checked.",
+            "The other nodes stop serving only when they learn of the promotion, from a peer or an outside store. Writes that they accept until then are lost.",
+        ]
+    }
+
+    /// - Parameter ageMilliseconds: of the reports that `promotion` has judged.
+    package init(_ stage: Stage, _ promotion: Promotion, loss: PromotionLoss? = nil, ageMilliseconds: UInt64 = 0) {
         (self.stage, self.loss, excluded) = (stage, loss, promotion.excluded)
         keepsAcknowledgedWrites = promotion.keepsAcknowledgedWrites && loss?.skippedRestore == nil
         warnings = promotion.warnings
@@ -38,6 +56,7 @@ package struct PromotionOutcome: Sendable {
             (survivors, founder) = (promotion.pledge.map(\.node), promotion.founder.node)
             lastIndex = loss?.skippedRestore.map { LogIndex(max($0.rawValue, 1) - 1) } ?? promotion.founder.end.index
             lagMilliseconds = promotion.founder.lagMilliseconds
+            silenceMilliseconds = promotion.founder.silenceMilliseconds.map { $0 + min(ageMilliseconds, .max - $0) }
         }
     }
 }

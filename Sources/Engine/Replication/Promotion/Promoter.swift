@@ -20,6 +20,8 @@ struct Promoter: Sendable {
     func promote(_ survivors: [NodeID], acceptsLoss: Bool) async throws(PromotionRefusal) -> PromotionOutcome {
         var rehearsed: (founder: NodeID, end: LogEnd, loss: PromotionLoss)?
         for _ in 0..<Self.roundCountMax {
+            let surveyedAt = BootClock.now
+            var age: UInt64 { BootClock.now.milliseconds(since: surveyedAt) }
             guard let own = await report() else { break }
             try Promotion.check(survivors, own)
             let former = own.isTentative ? await onLoop({ $0.replica.local.topology.predecessors.flatMap(\.members) }) : nil
@@ -45,12 +47,12 @@ struct Promoter: Sendable {
                 let freshUntil = ContinuousClock.now + .milliseconds(settings.surveyMilliseconds)
                 guard case .loss(let loss) = try await ask(founder.node, to: .rehearse, promotion, reports) else { break }
                 rehearsed = (founder.node, founder.end, loss)
-                guard acceptsLoss else { return PromotionOutcome(.preview, promotion, loss: loss) }
+                guard acceptsLoss else { return PromotionOutcome(.preview, promotion, loss: loss, ageMilliseconds: age) }
                 // It may have taken long enough for the old site to come back. The decision always gets a new survey.
                 if promotion.step == .found || .now > freshUntil { continue }
             }
             guard case .freeze(let nodes) = promotion.step else {
-                let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss)
+                let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss, ageMilliseconds: age)
                 _ = try await ask(founder.node, to: .found, promotion, reports, keeping: outcome.lastIndex)
                 return outcome
             }

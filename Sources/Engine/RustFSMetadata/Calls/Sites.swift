@@ -34,10 +34,14 @@ public struct SitePromotion: Sendable, Hashable {
     public var founderID: UInt64
     /// The last log entry that is kept.
     public var lastIndex: UInt64
-    /// Whether the survivors are certain to have every acknowledged write.
+    /// Whether the survivors have every acknowledged strong write, under the ``conditions``.
     public var keepsAcknowledgedWrites: Bool
     /// How far the founder was behind when it last heard from the leader, if that is known.
     public var lag: Duration?
+    /// How long ago that was, if it is known. The old cluster may have accepted writes ever since.
+    public var timeSinceLastContact: Duration?
+    /// What this result takes for granted and cannot check, as sentences for an operator. It is empty if ``loss`` is `nil`.
+    public var conditions: [String]
     /// The nodes other than readers that still respond, and will be superseded because they are not among the survivors.
     public var excludedIDs: [UInt64]
     /// What the survivors lack to serve everything, such as disk space. A warning never blocks the promotion.
@@ -133,6 +137,7 @@ extension SitePromotion {
         self.init(
             stage: stage, founderID: outcome.founder.rawValue, lastIndex: outcome.lastIndex.rawValue,
             keepsAcknowledgedWrites: outcome.keepsAcknowledgedWrites, lag: outcome.lagMilliseconds.map { .milliseconds($0) },
+            timeSinceLastContact: outcome.silenceMilliseconds.map { .milliseconds($0) }, conditions: outcome.conditions,
             excludedIDs: outcome.excluded.map(\.rawValue), warnings: outcome.warnings, loss: loss)
     }
 }

@@ -77,10 +77,14 @@ struct Promote: AdminCommand {
 
     private static func lines(_ promotion: PromotionDocument) -> [String] {
         guard let count = promotion.lostBodies else { return [] }
+        let contact = promotion.sinceLastContactMs.map {
+            "\(Amount.duration(milliseconds: $0)) ago, at \(Amount.orUnknown(promotion.lastContactTime))"
+        }
         var lines = [
             "Survivors: \(Amount.nodes(promotion.survivors)). Node \(promotion.founder) has the newest log.",
             "Last entry: \(promotion.lastIndex)\(promotion.lastEntryTime.map { ", written \($0)" } ?? "")",
-            "Last known lag: \(promotion.lagMs.map { Amount.duration(milliseconds: $0) } ?? "unknown")",
+            "Last contact with a leader: \(contact ?? "unknown")",
+            "Last known lag: \(promotion.lagMs.map { Amount.duration(milliseconds: $0) + " at that contact" } ?? "unknown")",
         ]
         if let index = promotion.skippedRestore {
             lines.append("The restore at entry \(index) and all later writes are lost, because no survivor has its file.")
@@ -96,6 +100,8 @@ struct Promote: AdminCommand {
         lines += (promotion.warnings ?? []).map { "Warning: \($0)" }
         let lost = LostBodiesDocument(
             lostBodies: count, lostObjectCount: promotion.lostObjectCount ?? 0, lostObjects: promotion.lostObjects)
-        return lines + (count == 0 ? ["The survivors have all large bodies."] : lost.lines)
+        lines += count == 0 ? ["The survivors have all large bodies."] : lost.lines
+        if let conditions = promotion.conditions { lines += ["Conditions:"] + conditions.map { "- \($0)" } }
+        return lines
     }
 }
