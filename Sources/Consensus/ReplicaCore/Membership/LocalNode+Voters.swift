@@ -49,19 +49,30 @@ extension LocalNode {
         if current.allSatisfy({ candidates.contains($0) }) { return current }
         let silent = candidates.filter { !isHeard($0) }
         candidates.removeAll { silent.contains($0) }
+        guard candidates.count >= current.count else {
+            throw .because(.conflict, "cannot switch: there is no response from \(Phrase.nodes(silent)) in site \(site)")
+        }
+        return choose(current.count, among: candidates)
+    }
+
+    func isFitToVote(_ node: NodeID) -> Bool {
+        status(of: node, at: now) == .healthy && !isDraining(node) && obstacles(for: node, at: now).isEmpty
+    }
+
+    /// Prefers voters, then fit members, then new zones, and then the earlier ones.
+    func choose(_ count: Int, among members: [NodeID]) -> [NodeID] {
+        let current = core.configuration.voters
+        var candidates = members
         var chosen: [NodeID] = []
-        while chosen.count < current.count {
+        while chosen.count < count {
             let ranks = candidates.map { node -> (Int, Int, Int) in
-                let isFit = status(of: node, at: now) == .healthy && !isDraining(node)
                 let lacks = obstacles(for: node, at: now)
                 // Waiting helps only with these.
-                let flaw = lacks.isSubset(of: [.log, .bodies, .check]) ? (lacks.isEmpty && isFit ? 0 : 1) : 2
+                let flaw = lacks.isSubset(of: [.log, .bodies, .check]) ? (isFitToVote(node) ? 0 : 1) : 2
                 let neighborCount = chosen.count { topology.profile(of: $0) == topology.profile(of: node) }
                 return (current.hasSorted(node) ? 0 : 1, flaw, neighborCount)
             }
-            guard let best = ranks.indices.min(by: { ranks[$0] < ranks[$1] }) else {
-                throw .because(.conflict, "cannot switch: there is no response from \(Phrase.nodes(silent)) in site \(site)")
-            }
+            guard let best = ranks.indices.min(by: { ranks[$0] < ranks[$1] }) else { break }
             chosen.append(candidates.remove(at: best))
         }
         return chosen.sorted()

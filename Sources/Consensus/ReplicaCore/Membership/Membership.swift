@@ -285,11 +285,13 @@ struct Membership: Sendable {
     ///
     /// - Returns: one that has not answered yet. The regular requests for clocks make up for a lost one.
     private mutating func callRoll(of voters: [NodeID], _ local: inout LocalNode) -> NodeID? {
-        let learners = voters.filter { !local.core.configuration.hasVoter($0) }
-        if let since = operation?.rollCalledAt { return learners.first { !local.hasAnswered($0, since: since) } }
+        var asked = voters.filter { !local.core.configuration.hasVoter($0) }
+        // A plan with fewer voters depends more on each one that stays.
+        if case .changeTopology? = operation?.command { asked = voters.filter { $0 != local.id } }
+        if let since = operation?.rollCalledAt { return asked.first { !local.hasAnswered($0, since: since) } }
         operation?.rollCalledAt = local.now
-        for node in learners { local.askForClock(of: node) }
-        return learners.first
+        for node in asked { local.askForClock(of: node) }
+        return asked.first
     }
 
     /// A leader that loses its vote leads until the joint configuration ends, and then hands over.
@@ -302,6 +304,13 @@ struct Membership: Sendable {
         var steps = voters.filter { !current.hasSorted($0) }.map { MembershipStep(.addVoter, $0) }
         steps += current.filter { !voters.hasSorted($0) }.map { MembershipStep(.addLearner, $0) }
         var changes: [TopologyChange] = []
+        if case .changeTopology(let change) = operation.command {
+            // The plan or the members' health may have changed while this waited.
+            guard let plan = local.smallerPlan(in: change), voters.allSatisfy(local.isFitToVote) else {
+                return .finish(.refused(.busy))
+            }
+            changes.append(.setPlan(plan))
+        }
         if case .switchSite(let site) = operation.command, var plan = local.topology.plan, plan.sites != [site] {
             plan.voters = [site: voters.count]
             plan.leaderSites = []

@@ -100,7 +100,15 @@ struct MembershipOperation: Sendable {
             decision = Decision(
                 .switchSite, action: "move the votes to \(Phrase.nodes(voters))", reason: "an operator switched to site \(site)"
             )
-        case .transferLeadership, .verify, .takeSnapshot, .changeTopology, .join, .leave:
+        case .changeTopology(let change):
+            guard local.isLeader else { throw .notLeader(local.core.leader) }
+            guard let plan = local.smallerPlan(in: change) else { preconditionFailure("a change that takes only one entry") }
+            let voters = try local.chooseVoters(for: plan)
+            goal = .voters(voters)
+            decision = Decision(
+                .promote, action: "move the votes to \(Phrase.nodes(voters))",
+                reason: "an operator set a plan with fewer voters")
+        case .transferLeadership, .verify, .takeSnapshot, .join, .leave:
             preconditionFailure("not an operation on the members")
         }
         if let newcomer {

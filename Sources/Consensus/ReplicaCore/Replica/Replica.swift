@@ -274,6 +274,7 @@ package struct Replica: Sendable {
         if local.isTentative { return local.tell(caller, .refused(.because(.conflict, LocalNode.tentativeReason))) }
         if command.needsSites, local.version < .sites { return local.tell(caller, .refused(.notUpgraded)) }
         switch command {
+        case .changeTopology(let change) where local.smallerPlan(in: change) != nil: membership.begin(command, caller, &local)
         case .changeTopology, .join, .leave: topologyCommands.begin(command, caller, &local)
         case .takeSnapshot: snapshots.take(for: caller, &local)
         case .transferLeadership(let target): leadershipTransfer.begin(to: target, caller, &local)

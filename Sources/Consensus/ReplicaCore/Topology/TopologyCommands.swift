@@ -167,7 +167,7 @@ struct TopologyCommands: Sendable {
             throw .because(
                 .conflict,
                 "cannot meet the plan: the cluster has \(count) voters, and the autopilot never lowers their number; "
-                    + "remove voters first, with the autopilot paused or off")
+                    + "to go below \(LocalNode.shrunkVoterCountMin), remove voters first, with the autopilot paused or off")
         }
     }
 }

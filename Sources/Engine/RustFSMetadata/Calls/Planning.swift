@@ -71,6 +71,8 @@ public struct ClusterPlanStatus: Sendable, Hashable {
 extension ReplicatedMetadataEngine {
     /// Sets the autopilot's plan, or turns the autopilot off if the plan is `nil`.
     ///
+    /// If you change the voters to fewer than the cluster has, the call makes the surplus ones learners before it returns.
+    ///
     /// - Throws: ``MetadataError/Code/invalidArgument``, or ``MetadataError/Code/membershipRefused`` if the plan cannot be met.
     public func setPlan(_ plan: ClusterPlan?) async throws(MetadataError) { try await change(.setPlan(try plan?.checked())) }
 
