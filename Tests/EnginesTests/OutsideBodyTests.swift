@@ -69,6 +69,11 @@ struct OutsideBodyTests {
             }
             #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "gh", forkIndex: 12)))
             #expect(await engine.outside.notice(about: "ab")?.successor == "gh")
+            #expect(await engine.outside.exchangeMandates("1-2-3/88", family: "77") == [])
+            #expect(store.objects["superseded/77/epochs/1-2-3/88"] == ByteBuffer())
+            #expect(await engine.outside.exchangeMandates(nil, family: "77") == ["1-2-3/88"])
+            #expect(await engine.outside.exchangeMandates(nil, family: "7") == [])
+            #expect(await engine.outside.notice(about: "77") == nil)
         }
     }
 

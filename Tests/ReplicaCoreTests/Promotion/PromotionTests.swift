@@ -44,6 +44,12 @@ private func tentative(_ number: UInt64, by made: Succession) -> MemberReport {
     return report
 }
 
+extension MemberReport {
+    fileprivate func told(_ notices: [Succession], start: UInt64 = 1) -> Standing? {
+        reaction(hearing: [News(successions: notices)], start: start)?.standing
+    }
+}
+
 private let oldLeader = report(1) { $0.leader = NodeID(1) }
 
 private func judge(_ survivors: [NodeID], _ reports: MemberReport...) throws -> Promotion {
@@ -125,11 +131,11 @@ struct PromotionTests {
         #expect(try !judge(ids(3), halves[0]).keepsAcknowledgedWrites)
     }
 
-    @Test("A notice stops only the cluster that it names, and never another promotion")
+    @Test("Without epochs, a notice stops only the cluster that it names, and never another promotion")
     func notices() {
         let notice = succession(members(4, 5))
         func reaction(_ node: MemberReport) -> Standing? {
-            node.reaction(to: [notice], start: 3)
+            node.told([notice], start: 3)
         }
         let rival = promoted(1, by: succession(members(1), to: 99))
         #expect(reaction(report(1)) == .superseded(by: ClusterID(88)))
@@ -141,22 +147,22 @@ struct PromotionTests {
         #expect(rival.isRival(of: promoted(4, by: notice)) && !rival.isRival(of: report(2)))
     }
 
-    @Test("A successor that was given up stops nothing, and sees a rival")
+    @Test("Without epochs, a successor that was given up stops nothing, and sees a rival")
     func abandoned() throws {
         let (made, reinstated) = (succession(members(4)), report(1) { $0.ignored = [ClusterID(88)] })
-        #expect(reinstated.reaction(to: [made], start: 1) == nil)
-        #expect(reinstated.reaction(to: [succession(members(5), to: 99)], start: 1) == .superseded(by: ClusterID(99)))
+        #expect(reinstated.told([made]) == nil)
+        #expect(reinstated.told([succession(members(5), to: 99)]) == .superseded(by: ClusterID(99)))
         #expect(promoted(4, by: made).isRival(of: reinstated))
         #expect(try judge(ids(1), reinstated, promoted(4, by: made)).step == .freeze(ids(1)))
 
         var heir = promoted(4, by: succession(members(4), to: 99))
         heir.successions += heir.successions
         heir.successions[1].predecessor = made.successor
-        #expect(reinstated.reaction(to: heir.notices, start: 1) == nil && heir.isRival(of: reinstated))
+        #expect(reinstated.told(heir.notices) == nil && heir.isRival(of: reinstated))
         #expect(try judge(ids(1), reinstated, heir).step == .freeze(ids(1)))
         var rejoined = promoted(1, by: made)
         rejoined.ignored = reinstated.ignored
-        #expect(rejoined.reaction(to: heir.notices, start: 1) == .superseded(by: ClusterID(99)))
+        #expect(rejoined.told(heir.notices) == .superseded(by: ClusterID(99)))
     }
 
     @Test("A tentative founder supersedes nobody, and is followed only by those who still count on it")
@@ -240,12 +246,12 @@ struct PromotionTests {
         let (made, other) = (succession(members(4, 5, 6)), succession(members(5), to: 99))
         var (node, earlier) = (tentative(6, by: made), succession(members(1), to: 77))
         earlier.predecessor = ClusterID(66)
-        #expect(node.reaction(to: [other], start: 1) == .superseded(by: ClusterID(99)))
-        #expect(node.reaction(to: [earlier, made], start: 1) == nil)
+        #expect(node.told([other]) == .superseded(by: ClusterID(99)))
+        #expect(node.told([earlier, made]) == nil)
         node.isChangingMembers = true
-        #expect(node.reaction(to: [other], start: 1) == nil)
+        #expect(node.told([other]) == nil)
         (node.isChangingMembers, node.ignored) = (false, [ClusterID(99)])
-        #expect(node.reaction(to: [other], start: 1) == nil)
+        #expect(node.told([other]) == nil)
     }
 
     @Test("A founder goes on alone only if no other survivor and no old leader answers")
@@ -311,7 +317,12 @@ struct PromotionTests {
         let steps = PromotionCall.Step.allCases.map {
             PromotionCall.step($0, of: ClusterID(77), survivors: made.survivors, keeping: LogIndex(9))
         }
-        for call in steps + [.survey, .announce([made])] { #expect(try PromotionCall(decoding: call.encoded()) == call) }
+        let epoch = Epoch(above: .zero, at: 5, random: 6)
+        let fence = Fence(served: Mandate(ClusterID(88), epoch: epoch), decided: Mandate(ClusterID(77), epoch: epoch))
+        let news = News(fence, epoch: epoch, successions: [made])
+        for call in steps + [.survey, .announce([made]), .exchange(News()), .exchange(news)] {
+            #expect(try PromotionCall(decoding: call.encoded()) == call)
+        }
         let standings: [Standing] = [
             .frozen(survivors: made.survivors, end: made.fork), .founding(made), .following(.init(made, end: nil, start: 2)),
             .returning(.init(made, end: made.fork, start: 2), survivors: members(5)), .superseded(by: ClusterID(88)),
@@ -323,6 +334,9 @@ struct PromotionTests {
         ]
         var answers: [PromotionAnswer] = [.busy, .failed("why"), .loss(loss), .report(tentative(4, by: made))]
         answers.append(.report(report(1) { $0.ignored = [ClusterID(88)] }))
+        let full = report(1) { ($0.epoch, $0.fence, $0.lacks, $0.silenceMilliseconds) = (epoch, fence, 1 << 23, 9) }
+        #expect(PromotionAnswer.report(full).encoded() == PromotionAnswer.report(report(1)).encoded())
+        answers.append(.fullReport(full))
         for standing in standings { answers.append(.report(report(4) { $0.standing = standing })) }
         for answer in answers {
             let bytes = answer.encoded()

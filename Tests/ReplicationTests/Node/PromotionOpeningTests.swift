@@ -129,6 +129,45 @@ struct PromotionOpeningTests {
         try survivor.expect(.ordinary, in: 88, objectCount: 2, lastIndex: .zero, "the second time")
     }
 
+    @Test("A sole founder that starts long after its decision is frozen again")
+    func lapse() throws {
+        var sole = made
+        sole.survivors.removeLast()
+        try survivor.file.record(Fence(decided: Mandate(sole.successor, epoch: Epoch(above: .zero, at: 1, random: 1))))
+        try survivor.file.record(.founding(sole))
+        try survivor.open()
+        try survivor.expect(
+            .frozen(survivors: sole.survivors, end: sole.fork), in: 77, objectCount: 1, lastIndex: sole.fork.index, "late")
+    }
+
+    @Test("The fence leaves the identity's bytes alone, belongs to one disk, and is refused if it is damaged")
+    func fence() throws {
+        let disk = FaultyFileSystem()
+        try disk.makeDirectories("/data")
+        let file = NodeIdentityFile(dataDirectory: "/data", fileSystem: disk)
+        let fence = Fence(served: Mandate(made.successor, epoch: Epoch(above: .zero, at: 1, random: 1)))
+        for incarnation: UInt64 in [1, 2] {
+            try disk.removeAll(file.path)
+            _ = try file.create(node: NodeID(2), incarnation: Incarnation(incarnation))
+            _ = try file.join(made.predecessor)
+            #expect(try file.load()?.fence == Fence())
+            let before = try disk.readFile(file.path, byteCountMax: 1000)
+            try file.record(fence)
+            disk.crash()
+            #expect(try file.load()?.fence == fence)
+            #expect(try disk.readFile(file.path, byteCountMax: 1000) == before)
+        }
+        let bytes = try disk.readFile("/data/FENCE", byteCountMax: 1000)
+        for index in bytes.indices {
+            var flipped = bytes
+            flipped[index] ^= 1
+            for damaged in [flipped, Array(bytes[..<index])] {
+                try disk.replaceFile("/data/FENCE", in: "/data", with: damaged)
+                #expect(throws: NodeIdentityError.self) { try file.load() }
+            }
+        }
+    }
+
     @Test("A follower begins empty, and can still take its metadata back")
     func following() throws {
         try survivor.file.record(.following(departure))

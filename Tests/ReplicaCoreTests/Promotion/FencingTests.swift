@@ -1,0 +1,117 @@
+import MetadataState
+import Raft
+import ReplicaCore
+import Testing
+
+private let east = ClusterID(77)
+private let west = ClusterID(88)
+private let north = ClusterID(99)
+
+private func epoch(_ time: UInt64) -> Epoch { time == 0 ? .zero : Epoch(above: .zero, at: time, random: 1) }
+private func member(_ number: UInt64) -> Member { Member(NodeIdentity(NodeID(number), Incarnation(number + 100))) }
+
+/// Every cluster but `east` was promoted from `east`, by this node.
+private func node(_ number: UInt64, of cluster: ClusterID, since time: UInt64 = 0) -> MemberReport {
+    var report = MemberReport(member(number).identity, cluster: cluster)
+    (report.version, report.applied, report.epoch) = (.epochs, LogIndex(8), epoch(time))
+    report.members = [1, 2, 3].map(member)
+    guard cluster != east else { return report }
+    report.successions = [
+        Succession(
+            predecessor: east, successor: cluster, fork: report.end, committed: .zero, founder: report.node,
+            survivors: [member(number)])
+    ]
+    return report
+}
+
+extension MemberReport {
+    fileprivate func hearing(_ others: MemberReport...) -> MemberReport {
+        var next = self
+        next.stance = reaction(hearing: others.map(\.news), start: 1) ?? stance
+        return next
+    }
+
+    /// With a clock that is far behind.
+    fileprivate func reinstated(abandoning other: ClusterID?) throws -> MemberReport {
+        var next = self
+        next.stance = try stance.reinstated(in: cluster ?? east, abandoning: other, at: 1, random: 1)
+        return next
+    }
+
+    fileprivate var committed: MemberReport {
+        var next = self
+        next.epoch = pendingEpoch ?? epoch
+        return next
+    }
+}
+
+@Suite("The order of the operator's decisions")
+struct FencingTests {
+    private let promoted = node(3, of: west, since: 100)
+
+    @Test("Of two promotions, the later one wins once it has served")
+    func rivals() {
+        var later = node(2, of: north, since: 200)
+        #expect(promoted.hearing(later).standing == .superseded(by: north))
+        #expect(later.hearing(promoted).standing == .ordinary && !later.isRival(of: promoted))
+        later.isTentative = true
+        #expect(promoted.hearing(later).standing == .ordinary)
+    }
+
+    @Test("A reinstatement protects at once, stops others only when it is committed, and can be reversed")
+    func reversal() throws {
+        let back = try node(1, of: east).hearing(promoted).reinstated(abandoning: west)
+        #expect(back.hearing(promoted, node(2, of: north, since: 50)).standing == .ordinary)
+        #expect(promoted.hearing(back).standing == .ordinary)
+        let stopped = promoted.hearing(back.committed)
+        #expect(stopped.standing == .superseded(by: east))
+        #expect(try back.committed.hearing(stopped.reinstated(abandoning: east).committed).standing == .superseded(by: west))
+    }
+
+    @Test("A superseded node passes the news on, names the latest winner, and resumes when its cluster is chosen")
+    func superseded() throws {
+        let first = node(1, of: east).hearing(promoted)
+        let second = node(2, of: east).hearing(first)
+        #expect(second.standing == .superseded(by: west))
+        #expect(throws: ReinstateRefusal.mustAbandon(north)) {
+            try second.hearing(node(4, of: north, since: 200)).reinstated(abandoning: west)
+        }
+        #expect(try second.hearing(first.reinstated(abandoning: west)).standing == .ordinary)
+    }
+
+    @Test("Thawing a frozen node does not outrank the promotion that went on without it")
+    func thawing() throws {
+        var frozen = node(2, of: east)
+        frozen.standing = .frozen(survivors: [member(2), member(3)], end: frozen.end)
+        let thawed = try frozen.reinstated(abandoning: nil)
+        #expect(thawed.pendingEpoch == nil && thawed.hearing(promoted).standing == .superseded(by: west))
+    }
+
+    @Test("A founder with a slow clock outranks what any survivor knows")
+    func founding() {
+        let made = promoted.successions[0]
+        let stance = node(3, of: east).founding(made, among: [node(2, of: east, since: 500)], at: 1, random: 1)
+        #expect(stance.fence.rank(of: west) > epoch(500) && stance.fence.served?.cluster == east)
+    }
+
+    @Test("Below version 14, a decision waits for the upgrade")
+    func upgrade() throws {
+        var old = try node(1, of: east).reinstated(abandoning: west)
+        #expect(old.pendingEpoch != nil)
+        old.version = .sites
+        #expect(old.pendingEpoch == nil && old.hearing(node(2, of: north)).standing == .superseded(by: north))
+    }
+
+    @Test("Silent members are called only after a decision")
+    func audience() {
+        #expect(node(1, of: east).audience(Topology()) { _ in false }.isEmpty)
+        #expect(node(1, of: east, since: 5).audience(Topology()) { $0 == NodeID(2) } == [member(3)])
+    }
+
+    @Test("Other keys in a store are no mandates")
+    func keys() {
+        let mandate = Mandate(west, epoch: epoch(100))
+        #expect(Mandate(key: mandate.key) == mandate)
+        for key in ["", "88", "1-2/88", "1-2-3/x", "1-2-3/88/9", "\(UInt64.max)-2-3/88"] { #expect(Mandate(key: key) == nil) }
+    }
+}
