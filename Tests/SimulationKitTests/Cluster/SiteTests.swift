@@ -4,10 +4,11 @@ import Testing
 @Suite("Runs with a plan")
 struct SiteTests {
     static let deaths: [SiteEvent] = [.diedInPause, .diedWithoutSpare, .diedInOutage, .diedInSuccession]
+    static let sequels: [SiteEvent] = [.rejoined, .struckAgain, .reinstated, .resumed, .returnedLate]
     static let expected: [(String, [SiteEvent])] = [
         ("autopilot", [.joined, .readerJoined, .left, .denied, .replaced, .reaped, .steppedAside, .throttled] + deaths),
         ("sites", [.switched, .replaced, .steppedAside]),
-        ("promotion", [.promoted, .interrupted, .thawed, .recalled, .lostWrites, .lostBodies, .usedLostBody, .rejoined]),
+        ("promotion", [.promoted, .interrupted, .thawed, .recalled, .lostWrites, .lostBodies, .usedLostBody] + sequels),
     ]
 
     @Test("Each scenario reaches every case that its invariants are about", arguments: expected)
@@ -22,7 +23,7 @@ struct SiteTests {
         #expect(missing == [])
     }
 
-    @Test("Two runs of a seed with a promotion are the same in both clusters")
+    @Test("Two runs of a seed with a promotion are the same in all clusters")
     func sameDigest() throws {
         let settings = SimulationSettings(seed: 6, scenario: try #require(Scenario.named("promotion")), eventCount: 2_000)
         let (first, second) = (Simulation(settings).run(), Simulation(settings).run())

@@ -28,8 +28,8 @@ final class SimulatedNode {
     /// Where the state was founded or installed last; written with the state.
     var installedIndex: LogIndex?
     var hadLog = false
-    /// How far it has come in a promotion; written with its identity.
-    var standing = Standing.ordinary
+    /// How far it has come in a promotion, and what it knows of the operator's decisions.
+    var stance = Stance()
     /// Something was done to the log that recovery may refuse.
     var isDamaged = false
     /// The store fails its checks.
@@ -91,6 +91,8 @@ final class SimulatedNode {
     static let logDirectory = "/data/raft/log"
 
     var identity: NodeIdentity { NodeIdentity(id, incarnation) }
+    var standing: Standing { stance.standing }
+    var isSuperseded: Bool { if case .superseded = standing { true } else { false } }
     var isUp: Bool { process != nil }
     var version: ClusterVersion { process?.replica.local.version ?? .first }
     var reader: SimulatedReader { MetadataReader((process?.formerStore ?? store).makeSnapshot(), tier: .all) }

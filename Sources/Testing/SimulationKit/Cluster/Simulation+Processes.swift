@@ -162,6 +162,9 @@ extension Simulation {
             replica = try Replica(start, settings: settings)
         } catch { throw InvariantViolation(.damageIsNotTruncation, "node \(node.id) cannot start: \(error)") }
         try checker?.started(node.id, replica.local.core)
+        if let decided = node.stance.fence.decided, decided.cluster == node.cluster {
+            replica.handle(.decided(decided.epoch), at: node.clockReading(at: now))
+        }
         if let reason = node.standing.stopReason(in: node.cluster) {
             replica.handle(.halt(reason), at: node.clockReading(at: now))
         }

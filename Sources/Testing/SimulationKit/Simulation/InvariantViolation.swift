@@ -130,7 +130,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .promotionsKeepWrites:
             "a promotion keeps what a survivor knew as committed, and all writes if survivors meet every quorum"
         case .lossesAreReported: "every object that a promotion leaves unreadable is reported"
-        case .supersededNodesStop: "a superseded node learns so, and never serves again"
+        case .supersededNodesStop: "the cluster that the operator chose last stops all others, and none stops it"
         case .slowLeadersMoveOnce: "equally slow nodes cause no transfer, and one slow leader exactly one"
         case .sharesAreKept: "a tenant within its share is never delayed or refused by the gate"
         case .votersNeverFall: "no step lowers the number of voters, or gives a vote to a dead node"

@@ -16,6 +16,7 @@ extension PromotionDrill {
         let tags = try ReferenceFeed.tags(of: Self.objects, in: node.store.makeSnapshot())
         let named = try old.references(on: node)
         let lacking = named.map(\.id).filter { node.bodies[$0] == nil }
+        let gone = Set(lacking + named.map(\.id).filter { old.isLost($0, on: node) })
         let transaction = node.store.makeTransaction()
         try state.refound(succession, at: node.clock.wallMilliseconds(at: old.now), lacking: lacking, in: transaction)
         try node.store.commit(transaction, durability: .synced)
@@ -23,11 +24,11 @@ extension PromotionDrill {
             throw InvariantViolation(
                 .promotionsKeepWrites, "the new cluster repeats indexes of the old one, and so its version ids")
         }
-        try checkLosses(on: node, lacking)
+        try checkLosses(on: node, gone.sorted())
 
         let successor = makeSuccessor(holding: tags)
         try successor.beginHistory(genesis, from: node.store.durableState())
-        successor.checker?.bodies.inherit(named, lost: Set(lacking))
+        successor.checker?.bodies.inherit(named, lost: gone)
         successor.nodes[node.number - 1].store = InMemoryStore(checkpoint: node.store.durableState())
         move(node, to: successor, as: .ordinary)
         old.note(.promoted)
@@ -49,7 +50,7 @@ extension PromotionDrill {
         for (object, etag) in tags { values[object] = etag.map { Action.value($0) } }
         successor.recordRestore(of: values, invoked: 0, isKnown: true)
         successor.resumeClients()
-        old.sites.successors.append(successor)
+        first.sites.successors.append(successor)
         return successor
     }
 

@@ -42,6 +42,13 @@ extension PromotionDrill {
             "a rename replaces a readable object with one whose body no node has")
     }
 
+    /// Writes an object, and returns its revision.
+    func takeToken(in cluster: Simulation) throws -> UInt64 {
+        try commit(Self.putInline("token"), in: cluster)
+        guard let bucket = try reader(cluster).bucket(named: Self.staged.bucket) else { return 0 }
+        return try reader(cluster).newest(of: Action.key("token"), in: bucket)?.record.revision ?? 0
+    }
+
     private static func putInline(_ key: String) -> MetadataChange {
         PutObject(
             bucket: bucket, key: Action.key(key), body: .inline(ByteBuffer(string: key)), etag: EntityTag(high: 0, low: 0),
@@ -61,7 +68,7 @@ extension PromotionDrill {
         }
     }
 
-    private func reader(_ cluster: Simulation) -> MetadataReader<InMemorySnapshot> {
+    func reader(_ cluster: Simulation) -> MetadataReader<InMemorySnapshot> {
         guard let checker = cluster.checker else { preconditionFailure("a promoted cluster has a history") }
         return MetadataReader(checker.reference.snapshot, tier: .all)
     }

@@ -1,4 +1,5 @@
 import KeyValueStore
+import MetadataState
 import Raft
 import ReplicaCore
 
@@ -8,12 +9,16 @@ extension PromotionDrill {
 
     func report(of id: NodeID) -> MemberReport? {
         let (node, home) = machine(id)
-        return node.process.map { MemberReport($0.replica.local, standing: node.standing, at: node.clockReading(at: home.now)) }
+        return node.process.map {
+            MemberReport(
+                $0.replica.local, standing: node.standing, ignored: node.stance.ignored, fence: node.stance.fence,
+                at: node.clockReading(at: home.now))
+        }
     }
 
     func survey(_ members: [Member], from id: NodeID) -> [MemberReport] {
         members.filter { $0.node != id && !old.network.isCut(from: Int(id.rawValue), to: Int($0.node.rawValue)) }
-            .compactMap { report(of: $0.node) }
+            .filter { !machine($0.node).node.isSuperseded }.compactMap { report(of: $0.node) }
     }
 
     func perform(_ step: PromotionCall.Step, on id: NodeID, _ pledge: [Member]) throws(InvariantViolation) {
@@ -26,7 +31,11 @@ extension PromotionDrill {
             let succession = Succession(
                 predecessor: cluster, successor: ClusterID(random.next() | 1), fork: end,
                 committed: min(own.applied, end.index), founder: id, survivors: pledge)
-            try record(.founding(succession), on: id)
+            let (node, home) = machine(id)
+            let next = own.founding(
+                succession, among: survey(pledge, from: id), lastRevision: (try? node.reader.coordination())?.lastRevision ?? 0,
+                at: node.clock.wallMilliseconds(at: home.now), random: random.next())
+            try adopt(next, on: id)
         case (.recall, .following(let departure)) where !own.hasState:
             try record(.returning(departure, survivors: pledge), on: id)
         case (.follow, _):
@@ -51,9 +60,20 @@ extension PromotionDrill {
         try record(.frozen(survivors: pledge, end: end), on: id)
     }
 
-    func record(_ standing: Standing, on id: NodeID) throws(InvariantViolation) {
+    /// The fence and the standing are two files, so the power may fail between them.
+    func adopt(_ next: Stance, on id: NodeID) throws(InvariantViolation) {
+        let (node, home) = machine(id)
+        node.stance.fence = next.fence
+        if let epoch = report(of: id)?.pendingEpoch { try home.feed(.decided(epoch), to: node) }
+        guard next.standing != node.standing else { return }
+        // A node that crashed while it resumed would refuse to start, and need `reinstate` itself.
+        if !node.isSuperseded { try perhapsCrash(id) }
+        if node.isUp { try record(next.standing, on: id) }
+    }
+
+    private func record(_ standing: Standing, on id: NodeID) throws(InvariantViolation) {
         let node = machine(id).node
-        node.standing = standing
+        node.stance.standing = standing
         try perhapsCrash(id)
         try halt(id, standing.stopReason(in: node.cluster) ?? .reopening)
     }
@@ -65,34 +85,11 @@ extension PromotionDrill {
         if let process = node.process { try home.takeTurn(node, process) }
     }
 
-    private func perhapsCrash(_ id: NodeID) throws(InvariantViolation) {
+    func perhapsCrash(_ id: NodeID) throws(InvariantViolation) {
         let (node, home) = machine(id)
         guard node.isUp, random.chance(1, in: 3) else { return }
         try home.crash(node, losing: .power, reason: "power loss in a promotion")
         old.note(.interrupted)
-    }
-
-    // MARK: Notices
-
-    func exchangeNotices(_ id: NodeID) throws(InvariantViolation) {
-        guard let own = report(of: id) else { return }
-        let node = machine(id).node
-        switch own.standing {
-        case .frozen: try heed(survey(own.members, from: id).flatMap(\.notices), on: own)
-        case .following where own.hasState:
-            node.standing = .ordinary
-            try perhapsCrash(id)
-        default:
-            for other in survey(node.process?.replica.local.formerMembers ?? [], from: id) {
-                try heed(own.notices, on: other)
-            }
-        }
-    }
-
-    private func heed(_ notices: [Succession], on own: MemberReport) throws(InvariantViolation) {
-        let (node, home) = machine(own.node)
-        if let next = own.reaction(to: notices, start: node.startCount) { try record(next, on: own.node) }
-        if !notices.isEmpty, home === old, !survivors.contains(own.node) { node.knowsSuccessor = true }
     }
 
     // MARK: Starts
@@ -112,6 +109,7 @@ extension PromotionDrill {
                 "node \(founder.node.id) has acknowledged a write before another survivor had its state")
             try founder.home.retire(founder.node, as: .lost, reason: "the founder dies")
             survivors.removeAll { $0 == founder.node.id }
+            leftovers.append(founder.node.id)
         case .returning(let departure, let pledge):
             // Its state and log are still there, as it has set them aside.
             move(node, to: old, as: .frozen(survivors: pledge, end: departure.end ?? LogEnd(term: .zero, index: .zero)))
@@ -123,7 +121,8 @@ extension PromotionDrill {
     /// The machine starts in that cluster, with its identity and its bodies.
     func move(_ node: SimulatedNode, to cluster: Simulation, as standing: Standing) {
         let next = cluster.nodes[node.number - 1]
-        (node.condition, next.condition, next.standing) = (.removed, .serves, standing)
+        (node.condition, next.condition, next.stance) = (.removed, .serves, node.stance)
+        next.stance.standing = standing
         (next.incarnation, next.startCount) = (node.incarnation, node.startCount)
         (next.bodies, next.bodyStartCount) = (node.bodies, node.bodyStartCount)
         (next.cluster, next.joined) = (cluster.genesis?.cluster, cluster.genesis?.cluster)

@@ -1,7 +1,7 @@
 import Raft
 import ReplicaCore
 
-/// A disaster, a promotion with crashes, and the return of the old nodes.
+/// Several disasters in a row, each with a promotion, crashes, and the return of the old nodes.
 ///
 /// A promotion forks the history, and the old cluster may still be taking writes. So each cluster is a `Simulation` of its own with all
 /// of its checks. They advance together, and machines move between them. Only the calls of a promotion pass from one to another, since
@@ -10,7 +10,13 @@ final class PromotionDrill {
     /// A node, and the cluster that its directories belong to now.
     typealias Machine = (node: SimulatedNode, home: Simulation)
 
-    let old: Simulation
+    let first: Simulation
+    /// The cluster that the current disaster strikes.
+    private(set) var old: Simulation
+    /// The cluster of the operator's last decision. Nil during a promotion.
+    var chosen: Simulation?
+    /// Machines that stay off until the last disaster is over.
+    var leftovers: [NodeID] = []
     private let layout: Layout
     var random: SeededRandom
     /// By node, from 1 on.
@@ -22,7 +28,7 @@ final class PromotionDrill {
     var wasCalledLossless = false
 
     init(_ old: Simulation, _ layout: Layout) {
-        (self.old, self.layout) = (old, layout)
+        (first, self.old, self.layout) = (old, old, layout)
         random = old.sites.random.fork()
         homes = Array(repeating: old, count: Network.idMax)
     }
@@ -33,7 +39,17 @@ final class PromotionDrill {
     }
 
     func run() throws(InvariantViolation) {
-        old.sites.isStaffed = false
+        first.sites.isStaffed = false
+        for _ in 0..<random.pick([2, 2, 3]) { old = try surviveDisaster() }
+        for _ in leftovers { old.note(.returnedLate) }
+        try fence(leftovers.map { machine($0).node })
+        try old.stopClients()
+        for cluster in first.sites.successors { try cluster.checkEnd() }
+    }
+
+    /// - Returns: the cluster that serves afterwards.
+    private func surviveDisaster() throws(InvariantViolation) -> Simulation {
+        if old !== first { old.note(.struckAgain) }
         try old.stopClients()
         old.resumeClients()
         let saved = drawSurvivors()
@@ -42,30 +58,46 @@ final class PromotionDrill {
         try ensure(.supersededNodesStop, (try? decide(on: survivors[0])) == nil, "a cluster with a leader may be promoted")
         if random.chance(1, in: 4) { try giveUp(saved) }
 
-        stage()
+        // Lost bodies are never healed here, so later on a file no longer shows that its object can be read.
+        if old === first { stage() }
         let cut = try strike(saved, lost)
         old.workload.isStaging = false
         losesFounder = saved.count > 1 && random.chance(1, in: 3)
+        chosen = nil
         let succession = try promote()
         let successor = machine(succession.founder).home
         try advance(.promotionsKeepWrites, for: "all survivors to vote") { successor.voters.map(\.id) == survivors }
-        try old.resume { try publish(in: successor) }
+        chosen = successor
+        if old === first { try old.resume { try publish(in: successor) } }
 
         old.network.mend(cut)
-        try fence(lost)
-        for node in old.nodes { try old.retire(node, as: .removed, reason: "its cluster is over") }
-        for node in lost where node.profile.role == .member { try rejoin(node, successor, succession) }
+        if old.newestConfiguration?.isQuorum(holders: lost.map(\.id)) == true, random.chance(1, in: 2) {
+            try fence(lost)
+            try reinstate(old, abandoning: successor)
+            try leaveBehind(oneOf: lost)
+            try reinstate(successor, abandoning: old)
+        } else {
+            try leaveBehind(oneOf: lost)
+            try fence(lost.filter { !leftovers.contains($0.id) })
+        }
+        for node in old.nodes where !leftovers.contains(node.id) {
+            try old.retire(node, as: .removed, reason: "its cluster is over")
+        }
+        for node in lost where node.profile.role == .member && !leftovers.contains(node.id) {
+            try rejoin(node, successor, succession)
+        }
         if layout == .standby { try successor.switchSites() }
-        try successor.stopClients()
-        for cluster in old.sites.successors { try cluster.checkEnd() }
+        return successor
     }
 
-    /// Lets a moment pass in all clusters.
+    /// Lets a moment pass in all clusters. One that has run alone is ahead, and the others catch up.
     func advance() throws(InvariantViolation) {
-        for cluster in [old] + old.sites.successors { try cluster.run(for: 20_000) }
+        let clusters = [first] + first.sites.successors
+        let end = (clusters.map(\.now).max() ?? 0) + 20_000
+        for cluster in clusters { try cluster.run(for: end - cluster.now) }
         for id in old.nodes.map(\.id) where random.chance(1, in: 3) {
             try reopen(id)
-            try exchangeNotices(id)
+            try exchangeNews(id)
         }
     }
 
@@ -118,7 +150,7 @@ final class PromotionDrill {
         old.network.mend(cut)
         old.reconnectAll()
         try advance(.convergesWhenHealed, for: "the frozen node to run") { saved.allSatisfy(\.isUp) }
-        try record(.ordinary, on: survivors[0])
+        try reinstate(survivors[0], abandoning: nil)
         try old.stopClients()
         try old.insist(on: .changeTopology(.resume), .convergesWhenHealed)
         old.resumeClients()
@@ -163,19 +195,16 @@ final class PromotionDrill {
 
     // MARK: The old nodes
 
-    private func fence(_ lost: [SimulatedNode]) throws(InvariantViolation) {
-        for node in lost where node.condition == .lost {
-            node.condition = .serves
-            old.scheduleRestart(node)
+    /// Its site keeps enough members for the next disaster, and for a switch.
+    private func leaveBehind(oneOf lost: [SimulatedNode]) throws(InvariantViolation) {
+        let members = lost.filter { $0.profile.role == .member }
+        let node = random.pick(members)
+        let needed = layout == .standby ? survivors.count : 1
+        guard node.condition != .removed, members.count(where: { $0.profile.site == node.profile.site }) > needed else {
+            return
         }
-        try advance(.supersededNodesStop, for: "the old nodes to be told") {
-            lost.allSatisfy { $0.knowsSuccessor || $0.condition != .serves }
-        }
-        for _ in 0..<10 {
-            for node in lost { old.burst(on: node, count: 1) }
-            try advance()
-            try old.crash(random.pick(lost), losing: .power, reason: "it must stay superseded")
-        }
+        try old.retire(node, as: .lost, reason: "it is forgotten")
+        leftovers.append(node.id)
     }
 
     private func rejoin(_ node: SimulatedNode, _ successor: Simulation, _ succession: Succession) throws(InvariantViolation) {
@@ -183,7 +212,19 @@ final class PromotionDrill {
         var request = successor.joinRequest(node.incarnation, node.profile, .member)
         request.node = node.id
         try successor.insist(on: .join(request), .convergesWhenHealed)
-        move(node, to: successor, as: .following(Standing.Departure(succession, end: nil, start: node.startCount)))
+        guard let target = survivors.compactMap({ report(of: $0) }).max(by: { $0.epoch < $1.epoch }) else {
+            throw InvariantViolation(.convergesWhenHealed, "no survivor answers node \(node.id)")
+        }
+        let epoch = try old.loadMachine(node, ReplicaSettings()).state.topology.epoch
+        let rejoiner = Rejoiner(cluster: succession.predecessor, epoch: epoch, fence: node.stance.fence)
+        let verdict = rejoiner.decide(
+            joining: target, at: node.clock.wallMilliseconds(at: successor.now), random: random.next())
+        guard case .follow(let followed, raising: nil) = verdict else {
+            throw InvariantViolation(
+                .supersededNodesStop, "node \(node.id) cannot simply rejoin the chosen cluster: \(verdict)")
+        }
+        node.stance.fence = rejoiner.fence(joining: target)
+        move(node, to: successor, as: .following(Standing.Departure(followed, end: nil, start: node.startCount)))
         old.note(.rejoined)
     }
 }

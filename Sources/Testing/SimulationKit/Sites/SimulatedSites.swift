@@ -36,7 +36,7 @@ struct SimulatedSites {
     var pausedUntil: UInt64 = 0
     /// A clock that was stepped is right again, and all nodes have measured it since.
     var areClocksCorrected = false
-    /// The clusters that were promoted from this one.
+    /// Of a run's first cluster: all that descend from it.
     var successors: [Simulation] = []
 
     init(seed: UInt64) { random = SeededRandom(seed: seed ^ 0x53_6974_6573) }

@@ -21,4 +21,8 @@ package enum SiteEvent: String, Sendable, CaseIterable {
     case lostBodies = "promotions that lost bodies"
     case usedLostBody = "attempts to publish a lost body"
     case rejoined = "nodes rejoined"
+    case struckAgain = "further disasters"
+    case reinstated = "clusters reinstated"
+    case resumed = "nodes resumed by a peer"
+    case returnedLate = "late returns"
 }
