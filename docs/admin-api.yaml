@@ -1512,6 +1512,8 @@ components:
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
         rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
+        epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
+        superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
         program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }
         node_id: { $ref: "#/components/schemas/NodeID" }
@@ -1729,6 +1731,8 @@ components:
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
         rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
+        epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
+        superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
     Switch:
       type: object
       required: [to]

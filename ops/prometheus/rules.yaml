@@ -543,7 +543,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
           description: >-
-            Other nodes were promoted, and this one no longer serves. Move its clients, and rejoin it.
+            Another cluster was chosen, and this node no longer serves. Move its clients, and rejoin or reinstate it.
             See docs/operations/sites.md#superseded-nodes
 
       - alert: MetadataRivalCluster

@@ -173,7 +173,7 @@ tests:
             exp_annotations:
               summary: Node a belongs to a superseded cluster
               description: >-
-                Other nodes were promoted, and this one no longer serves. Move its clients, and rejoin it.
+                Another cluster was chosen, and this node no longer serves. Move its clients, and rejoin or reinstate it.
                 See docs/operations/sites.md#superseded-nodes
       - {eval_time: 8m, alertname: MetadataNodeNotReady}
   - name: a learner that is down does not threaten the quorum, unless it had become a voter

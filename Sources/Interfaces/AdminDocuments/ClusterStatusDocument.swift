@@ -197,6 +197,10 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var sites: [SiteDocument]?
     /// Other clusters that were promoted from the same predecessor. Nil: none is known.
     package var rivalClusters: [String]?
+    /// Of the operator's last decision for this cluster. Nil: there was none.
+    package var epoch: String?
+    /// A higher epoch under which another cluster has served.
+    package var supersedingEpoch: String?
     /// The voters that lose their vote when the current change of voters ends. Nil: there are none.
     package var outgoingVoters: [UInt64]?
     /// Nil without a plan.

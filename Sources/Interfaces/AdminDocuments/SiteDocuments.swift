@@ -68,6 +68,8 @@ package struct SiteListDocument: Codable, Sendable, Equatable {
     /// Why the node that answers is not ready.
     package var reason: String?
     package var rivalClusters: [String]?
+    package var epoch: String?
+    package var supersedingEpoch: String?
     package var outgoingVoters: [UInt64]?
 
     package init(_ status: ClusterStatusDocument) {
@@ -75,6 +77,7 @@ package struct SiteListDocument: Codable, Sendable, Equatable {
         sites = status.sites ?? []
         reason = status.isDraining ? "draining" : status.reason
         rivalClusters = status.rivalClusters
+        (epoch, supersedingEpoch) = (status.epoch, status.supersedingEpoch)
         outgoingVoters = status.outgoingVoters
     }
 }

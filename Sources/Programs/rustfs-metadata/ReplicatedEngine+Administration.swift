@@ -18,6 +18,13 @@ extension ReplicatedEngine: ClusterAdministration {
         document.addTopology(status, at: clusterTime)
         let rivals = node.rivals.map { "\($0)" }
         document.rivalClusters = rivals.isEmpty ? nil : rivals
+        let epoch = status.topology.epoch
+        document.epoch = epoch == .zero ? nil : "\(epoch)"
+        if status.state == .stopped, let served = node.fence.served, served.epoch > epoch,
+            document.clusterId != "\(served.cluster)"
+        {
+            document.supersedingEpoch = "\(served.epoch)"
+        }
         return document
     }
 

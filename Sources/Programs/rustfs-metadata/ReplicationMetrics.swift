@@ -35,7 +35,11 @@ extension PrometheusMetricsFactory {
             samples += engine.document(of: status).siteSamples
             let stop = await engine.node.reasonOfStop()
             let isSuperseded = if case .superseded = stop { true } else { false }
-            samples.append(.flag("superseded", "1 if a promotion has superseded this node's cluster.", isSuperseded))
+            samples.append(.flag("superseded", "1 if another cluster has superseded this node's.", isSuperseded))
+            samples.append(
+                .gauge(
+                    "epoch_timestamp_seconds", "The time in the epoch of this node's cluster; 0 if it has none.",
+                    Double(status.topology.epoch.milliseconds) / 1000))
             for peer in status.peers {
                 let labels = [("node", "\(peer.id)")]
                 samples.append(

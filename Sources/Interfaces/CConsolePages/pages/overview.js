@@ -22,13 +22,13 @@ export async function cluster(_, signal) {
   async function look() {
     const state = await overview(history.at(-1)?.time ?? 0);
     history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
-    const {sites, autopilot} = state.node.cluster ?? {};
+    const {sites, autopilot, epoch} = state.node.cluster ?? {};
     const found = [
       ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state),
       ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit), ...limitProblems(state),
     ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
-    update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`));
+    update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`), epoch && h("p.quiet", `Epoch: ${epoch}`));
     update(plots, charts.map(each => chart(...each, history)));
     return state.node;
   }
@@ -49,7 +49,9 @@ function allIsWell(status) {
 function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
   const guide = page => h("small", `See docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
-  if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
+  if (status?.superseding_epoch) {
+    yield note("bad", `This node was superseded by epoch ${status.superseding_epoch}`, h("p", `Reason: ${not_ready}.`));
+  } else if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
     yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes are running and can reach each other."), guide("lose-the-quorum"));
   } else if (not_ready && status?.state === "ready") {
     yield note("warning", "This node is asking load balancers to avoid it", h("p", `Reason: ${not_ready}.`), guide("balance"));

@@ -48,7 +48,8 @@ struct SiteCommands: ParsableCommand {
         let rivals = (all.rivalClusters ?? []).map {
             "Warning: cluster \($0) has the same origin as this one, and accepts writes too. See docs/operations/sites.md."
         }
-        return outgoing + rivals
+        let epochs = [all.epoch.map { "Epoch: \($0)" }, all.supersedingEpoch.map { "Superseded by epoch: \($0)" }]
+        return epochs.compactMap { $0 } + outgoing + rivals
     }
 
     struct Switch: AdminCommand {
