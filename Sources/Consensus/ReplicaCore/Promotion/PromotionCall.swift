@@ -10,6 +10,8 @@ package enum PromotionCall: Hashable, Sendable {
     case announce([Succession])
     /// A step of the promotion of that cluster with those survivors. `found` fails unless it can keep the log through that entry.
     case step(Step, of: ClusterID, survivors: [Member], keeping: LogIndex)
+    /// `rejoin` asks that cluster to commit the epoch. This is a call between peers, so a join token alone moves no epoch.
+    case raise(Epoch, of: ClusterID)
 
     package enum Step: UInt8, Hashable, Sendable, CaseIterable {
         /// Find out what would be lost, and change nothing.
@@ -42,6 +44,10 @@ package enum PromotionCall: Hashable, Sendable {
             bytes.appendLittleEndian(cluster.rawValue)
             bytes.append(survivors)
             bytes.appendLittleEndian(last.rawValue)
+        case .raise(let epoch, let cluster):
+            bytes += [9]
+            bytes.append(epoch: epoch)
+            bytes.appendLittleEndian(cluster.rawValue)
         }
         return bytes
     }
@@ -58,6 +64,7 @@ package enum PromotionCall: Hashable, Sendable {
                 keeping: try reader.readIndex("keeping"))
         case 4:
             self = .exchange(try News(reader.readFence(), epoch: reader.readEpoch(), successions: reader.readSuccessions()))
+        case 9: self = .raise(try reader.readEpoch(), of: ClusterID(try reader.readUInt64()))
         case let code: throw .unknownCode(field: "call", code: UInt64(code))
         }
         try reader.expectEnd()

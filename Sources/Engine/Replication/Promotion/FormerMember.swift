@@ -1,4 +1,6 @@
+import Engines
 import FileAccess
+import KeyValueStore
 import MetadataState
 import NIOCore
 import NIOPosix
@@ -40,19 +42,66 @@ package struct FormerMember: Sendable {
         return site == MemberProfile.defaultSite ? nil : site
     }
 
-    /// Asks the members of the new cluster what it descends from. - Returns: nil if none answers.
-    package func successions(of successor: ClusterID, members: [RaftNodeConfiguration.Node]) async -> [Succession]? {
-        let caller = configuration.caller(contents.identity, in: successor, on: MultiThreadedEventLoopGroup.singleton.next())
-        for member in members where member.id != configuration.nodeID {
-            let bytes = await caller.call(
-                PeerContact(node: member.id.rawValue, incarnation: nil, address: member.address),
-                PromotionCall.survey.encoded(),
-                timeoutMilliseconds: configuration.promotion.surveyMilliseconds)
-            if let bytes, case .report(let report)? = try? PromotionAnswer(decoding: bytes), report.hasState {
-                return report.successions
-            }
+    /// What the node knows of its cluster. If its state cannot be read, the fence still has the epoch.
+    package func rejoiner() -> Rejoiner {
+        var rejoiner = Rejoiner(cluster: cluster, epoch: .zero, fence: contents.fence)
+        if case .following(let departure) = contents.standing, departure.end != nil {
+            // It may never have got its founder's state.
+            (rejoiner.ancestors, rejoiner.isTentative) = ([departure.succession.predecessor], true)
         }
-        return nil
+        _ = try? withWholeState { state in
+            let topology = state.machine.topology
+            (rejoiner.epoch, rejoiner.ancestors) = (topology.epoch, topology.predecessors.map(\.cluster))
+            rejoiner.isTentative = topology.isTentative(state.genesis)
+            rejoiner.lastRevision = try MetadataReader(state.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
+        }
+        return rejoiner
+    }
+
+    /// Makes sure that the cluster which has admitted the node outranks the node's own. It changes nothing on this node.
+    ///
+    /// - Returns: that cluster's report, and the succession to follow.
+    package func concede(
+        to kept: ClusterID, members: [RaftNodeConfiguration.Node], as rejoiner: Rejoiner
+    ) async throws -> (MemberReport, Succession) {
+        let caller = configuration.caller(contents.identity, in: kept, on: MultiThreadedEventLoopGroup.singleton.next())
+        var (target, contact) = try await survey(kept, members, caller)
+        switch rejoiner.decide(joining: target, at: LocalEngineConfiguration.systemClock(), random: .random(in: 0 ... .max)) {
+        case .refuse(let reason): throw RaftNodeError.promotion(reason)
+        case .follow(let succession, let epoch):
+            guard let epoch else { return (target, succession) }
+            let answer = await caller.call(
+                contact, PromotionCall.raise(epoch, of: kept).encoded(),
+                timeoutMilliseconds: configuration.promotion.raiseMilliseconds)
+            guard let answer, case .report? = try? PromotionAnswer(decoding: answer) else {
+                throw RaftNodeError.promotion(
+                    "cluster \(kept) has not confirmed its new epoch. Check that it has a leader, and repeat the command")
+            }
+            target.epoch = epoch
+            return (target, succession)
+        }
+    }
+
+    /// Prefers the leader's report, because another member may lag. The calls carry no news, which could stop that cluster.
+    private func survey(
+        _ kept: ClusterID, _ members: [RaftNodeConfiguration.Node], _ caller: PeerCaller
+    ) async throws -> (MemberReport, PeerContact) {
+        func ask(_ member: RaftNodeConfiguration.Node) async -> (MemberReport, PeerContact)? {
+            let contact = PeerContact(node: member.id.rawValue, incarnation: nil, address: member.address)
+            let timeout = configuration.promotion.surveyMilliseconds
+            guard let report = await caller.exchange(News(), with: contact, timeoutMilliseconds: timeout) else { return nil }
+            return report.cluster == kept && report.hasState ? (report, contact) : nil
+        }
+        for member in members where member.id != configuration.nodeID {
+            guard let (report, contact) = await ask(member) else { continue }
+            guard let leader = members.first(where: { $0.id == report.leader && $0.id != member.id }) else {
+                return (report, contact)
+            }
+            return await ask(leader) ?? (report, contact)
+        }
+        throw RaftNodeError.promotion(
+            "no member of cluster \(kept) answers on its peer port. Check the network and the cluster's secret or certificates, and repeat the command"
+        )
     }
 
     /// - Returns: nil if the node has no state.
@@ -65,7 +114,8 @@ package struct FormerMember: Sendable {
     /// Sets the metadata aside, and makes the directories those of a member of the successor that has no state yet.
     ///
     /// - Returns: the folders that hold the old metadata.
-    package func follow(_ succession: Succession) throws -> [String] {
+    package func follow(_ succession: Succession, knowing fence: Fence) throws -> [String] {
+        try opening.file.record(fence)
         try opening.file.record(.following(Standing.Departure(succession, end: nil, start: contents.startCount)))
         try opening.run()
         return Shelf(of: cluster, number: contents.startCount, configuration).paths

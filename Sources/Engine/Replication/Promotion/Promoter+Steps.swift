@@ -5,6 +5,7 @@ import Engines
 import FileAccess
 import KeyValueStore
 import Logging
+import MetadataState
 import NIOPosix
 import Raft
 import RaftStorage
@@ -24,6 +25,12 @@ extension Promoter {
             // A mere question must not lead to further calls.
             if news != News() { await heed([news]) }
             return await report().map { .fullReport($0) } ?? .busy
+        case .raise(let epoch, let cluster):
+            let timeout = UInt64(settings.raiseMilliseconds)
+            guard await report()?.cluster == cluster,
+                await node.ask(.changeTopology(.raiseEpoch(epoch)), timeoutMilliseconds: timeout) == .done
+            else { return .busy }
+            node.logger.notice("A node that rejoins has raised the cluster's epoch", metadata: ["epoch": "\(epoch)"])
         case .step(let step, let cluster, let survivors, let last):
             let answer = await exclusively { own -> PromotionAnswer? in
                 guard own.cluster == cluster, survivors.contains(where: { $0.identity == own.identity }) else { return .busy }
@@ -67,8 +74,12 @@ extension Promoter {
                 committed: min(own.applied, end.index), founder: own.node, survivors: survivors)
             let others = await survey(survivors)
             guard others.count + 1 == survivors.count else { return .busy }
+            let revision = try await blocking {
+                try MetadataReader($0.applier.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
+            }
             let next = own.founding(
-                succession, among: others, at: LocalEngineConfiguration.systemClock(), random: .random(in: 0 ... .max))
+                succession, among: others, lastRevision: revision, at: LocalEngineConfiguration.systemClock(),
+                random: .random(in: 0 ... .max))
             try await record(next.fence)
             try await record(next.standing)
         case (.recall, .following(let departure)) where departure.end != nil && !own.hasState:

@@ -76,6 +76,8 @@ package struct PromotionSettings: Sendable {
     package var surveyMilliseconds: Int64 = 3000
     /// Before a follower stops, it waits this long for members that may know of a later decision.
     package var consultMilliseconds: Int64 = 300
+    /// For committing the epoch that `rejoin` asks for.
+    package var raiseMilliseconds: Int64 = 15_000
     /// For a step, which may look at every body.
     package var stepMilliseconds: Int64 = 1_800_000
     /// Between the notices to former members.

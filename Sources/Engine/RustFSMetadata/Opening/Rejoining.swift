@@ -6,7 +6,7 @@ import Raft
 import ReplicaCore
 import Replication
 
-/// Makes a stopped node of a superseded cluster a learner of the cluster that was promoted from it. It deletes nothing, and can be
+/// Makes a stopped node of a superseded cluster a learner of the cluster that the operator keeps. It deletes nothing, and can be
 /// repeated after a failure at any point.
 package struct Rejoining: Sendable {
     package var node: UInt64
@@ -41,22 +41,16 @@ package struct Rejoining: Sendable {
             return joined
         }
         let members = record.members.map { RaftNodeConfiguration.Node(id: NodeID($0.id), address: $0.address) }
-        guard let successions = await former.successions(of: record.cluster, members: members) else {
-            throw RaftNodeError.promotion(
-                "no member of cluster \(record.cluster) answers on its peer port. Check the network and the cluster's secret or certificates, and repeat the command"
-            )
-        }
-        guard let succession = successions.last else {
-            throw RaftNodeError.promotion("cluster \(record.cluster) was not promoted from this node's cluster")
-        }
+        let rejoiner = try await threads.runIfActive { former.rejoiner() }
+        let (target, succession) = try await former.concede(to: record.cluster, members: members, as: rejoiner)
         return try await threads.runIfActive {
             var done = joined
-            done.lost = try LostChangeList(of: former, joining: record.cluster, successions, in: configuration.directory)
+            done.lost = try LostChangeList(of: former, joining: record.cluster, target.successions, in: configuration.directory)
             var stored = record
             // The configuration may still name the token with which the node joined the old cluster.
             if let token = try? cluster.invitation?.secret() { stored.tokenClusterID = token.cluster.rawValue }
             try Admission(configuration).store(stored)
-            done.setAside = try former.follow(succession)
+            done.setAside = try former.follow(succession, knowing: rejoiner.fence(joining: target))
             return done
         }
     }
