@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 
 /// How entries change the topology. The leader has checked each change, and one that no longer fits has no effect.
 extension Topology {
@@ -71,7 +71,7 @@ extension Topology {
     }
 
     /// Drops what it says of all other nodes.
-    mutating func keep(membersOf configuration: Configuration) {
+    package mutating func keep(membersOf configuration: Configuration) {
         let members = configuration.members
         profiles = profiles.filter { members.hasSorted($0.key) }
         drains = drains.filter { members.hasSorted($0.key) }
