@@ -3,8 +3,21 @@
 import shutil
 import time
 
-from support.cluster import wait_until
-from test_sites import ORDINARY, SUPERSEDED, fill, promote_when_possible, put, reinstate, standing, succeeds, wait_for_standing
+from support.cluster import ENVIRONMENT, wait_until
+from test_monitoring import page, value
+from test_sites import (
+    ORDINARY,
+    SUPERSEDED,
+    fill,
+    promote_when_possible,
+    put,
+    reinstate,
+    request,
+    standing,
+    succeeds,
+    wait_for_standing,
+    wait_for_voters,
+)
 
 
 def test_founders_that_have_all_lost_their_disks_do_not_bootstrap_beside_their_standby(own_sites):
@@ -19,7 +32,40 @@ def test_founders_that_have_all_lost_their_disks_do_not_bootstrap_beside_their_s
     assert not any(node.is_ready() for node in east)
 
 
-def test_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_sites):
+def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 2}).start()
+    old, new, leftover = cluster.nodes
+    fill(cluster)
+    assert "epoch" not in old.status()
+    old.kill()
+    promote_when_possible(new, "2,3")
+    wait_for_voters(cluster, [new, leftover])
+    leftover.kill()
+    wait_until(lambda: not new.status().get("leader_id"), 60, new.status)
+    promote_when_possible(new, "2")
+    put(new, "/docs/of-west")
+    wait_for_standing(old.start(), SUPERSEDED)
+
+    for chosen, other in ((old, new), (new, old)):
+        chosen.kill()
+        succeeds(reinstate(chosen, other.status()["cluster_id"]))
+        cluster.wait_until_ready(nodes=[chosen.start()])
+        put(chosen, "/docs/before")
+        epoch = wait_until(lambda chosen=chosen: chosen.status().get("epoch"), 60, chosen.status)
+        wait_until(lambda other=other, epoch=epoch: other.status().get("superseding_epoch") == epoch, 60, other.status)
+        assert request(other, "PUT", "/docs/never").status == 503
+        if chosen is old:
+            wait_for_standing(leftover.start(), SUPERSEDED)
+        put(chosen, "/docs/after")
+        assert request(chosen, "GET", "/docs/of-west").status == (404 if chosen is old else 200)
+
+    assert f"Epoch: {epoch}" in cluster.run("site", "status", node=new)
+    assert f"Superseded by epoch: {epoch}" in cluster.run("site", "status", node=old)
+    assert round(value(page(new), "rustfs_metadata_epoch_timestamp_seconds") * 1000) == int(epoch.split("-")[0])
+
+
+def test_without_epochs_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_sites, monkeypatch):
+    monkeypatch.setitem(ENVIRONMENT, "RUSTFS_TEST_CLUSTER_VERSION", "13")
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
     old, survivor = cluster.nodes
     old.kill()
@@ -41,6 +87,7 @@ def test_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_si
     assert standing(late) == ORDINARY
     cluster.wait_until_ready(nodes=[old.start(), late])
     put(late, "/after")
+    wait_until(lambda: (survivor.status() or {}).get("rival_clusters"), 60, survivor.log)
 
 
 def test_a_member_that_the_survivor_never_knew_is_superseded_too(own_sites):

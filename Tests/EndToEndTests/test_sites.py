@@ -227,7 +227,7 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
     refused(rejoin(cluster, reader, first), "a reader does not rejoin")
 
 
-def test_two_sites_that_were_promoted_in_isolation_report_each_other(own_sites):
+def test_of_two_sites_that_were_promoted_in_isolation_the_later_one_wins(own_sites):
     cluster = own_sites({"east": 2, "west": 2}).start()
     east, west = cluster.site("east"), cluster.site("west")
     fill(cluster)
@@ -237,17 +237,16 @@ def test_two_sites_that_were_promoted_in_isolation_report_each_other(own_sites):
         promote_when_possible(nodes[0], survivors)
         wait_for_voters(cluster, nodes)
         assert request(nodes[1], "GET", "/docs/kept").body == b"kept"
+        put(nodes[0], f"/docs/of-{nodes[0].site}")
         if nodes is east:
             for node in east:
                 node.kill()
         for node in west if nodes is east else east:
             node.start()
-    wait_for_voters(cluster, east)
-    for own, other in ((east[0], west[0]), (west[0], east[0])):
-        rivals = [str(other.status()["cluster_id"])]
-        wait_until(lambda own=own, rivals=rivals: ask(own, "GET", "/sites")[1].get("rival_clusters") == rivals, 60, own.log)
-    for node in (east[0], west[0]):
-        put(node, f"/docs/of-{node.site}")
+    for node in east:
+        wait_for_standing(node, SUPERSEDED)
+    put(west[0], "/docs/after")
+    assert "rival_clusters" not in west[0].status()
 
     cluster.token(node=west[0]).rename(cluster.directory / "east.token")
     for node in east:
@@ -268,7 +267,7 @@ def test_a_notice_in_an_outside_store_stops_the_old_site_until_it_is_reinstated(
     old.stop()
     promote_when_possible(new, "2")
     assert request(new, "GET", "/docs/far").body == data
-    wait_until(lambda: outside.keys("superseded"), 60, outside.keys)
+    wait_until(lambda: any("/epochs/" not in key for key in outside.keys("superseded")), 60, outside.keys)
     successor = new.status()["cluster_id"]
     new.kill()
     wait_for_standing(old.start(), SUPERSEDED)
@@ -280,8 +279,11 @@ def test_a_notice_in_an_outside_store_stops_the_old_site_until_it_is_reinstated(
     succeeds(reinstate(old, successor))
     cluster.wait_until_ready(nodes=[old.start()])
     wait_until(lambda: any(key.endswith("/withdrawn") for key in outside.keys("superseded")), 60, outside.keys)
-    cluster.wait_until_ready(nodes=[new.start()])
-    wait_until(lambda: ask(new, "GET", "/sites")[1].get("rival_clusters"), 60, new.log)
+    epoch = wait_until(lambda: old.status().get("epoch"), 60, old.status)
+    wait_until(lambda: any(epoch in key for key in outside.keys("superseded")), 60, outside.keys)
+    old.stop()
+    wait_for_standing(new.start(), SUPERSEDED)
+    cluster.wait_until_ready(nodes=[old.start()])
     put(old, "/docs/after")
     assert request(old, "GET", "/docs/far").body == data
 

@@ -206,6 +206,7 @@ def test_the_console_warns_of_throttling_and_of_what_a_promotion_left(sites, con
         state = route.fetch().json()
         status = state["node"]["cluster"]
         status["bodies"]["lost"], status["rival_clusters"], status["sites"][1]["lag_ms"] = 2, ["77"], 12_000
+        status.update(epoch="5-6-a", superseding_epoch="7-8-b")
         status["sites"][0].update(can_take_over=False, lacks=["Node 3 lacks the master key."], lag_ms=0)
         route.fulfill(json={**state, "throttled_requests": next(counts)})
 
@@ -214,6 +215,8 @@ def test_the_console_warns_of_throttling_and_of_what_a_promotion_left(sites, con
     for words in ("Site west is 12 s behind", "2 large bodies were lost", "Cluster 77", "This node is throttling tenants"):
         console.sees(words)
     console.sees("Site east cannot take over")
+    console.sees("Epoch: 5-6-a")
+    console.sees("superseded by epoch 7-8-b")
     console.sees("Node 3 lacks the master key.")
     assert "bodies were lost" in console.page.locator(".note").first.inner_text()
     console.page.unroute_all(behavior="wait")
