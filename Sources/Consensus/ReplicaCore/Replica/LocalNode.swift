@@ -21,7 +21,7 @@ package struct LocalNode: Sendable {
     let configured: [ConfiguredNode]
     let seed: UInt64
     /// What `reinstate` has decided on this node.
-    package internal(set) var decidedEpoch: Epoch
+    package internal(set) var decidedEpoch = Epoch.zero
 
     package internal(set) var core: RaftCore
     package internal(set) var phase: Phase
@@ -80,7 +80,6 @@ package struct LocalNode: Sendable {
         self.settings = settings
         configured = begin.configured
         seed = begin.seed
-        decidedEpoch = begin.decidedEpoch
         bodies = begin.bodies
         applied = begin.state.applied
         genesis = begin.state.genesis

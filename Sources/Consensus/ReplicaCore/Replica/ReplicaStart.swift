@@ -24,8 +24,6 @@ package struct ReplicaStart: Sendable {
     package var bodies: BodyReport
     /// An earlier start has noted `BootstrapState.clusterExists`.
     package var hasMetCluster: Bool
-    /// What `reinstate` has decided on this node.
-    package var decidedEpoch = Epoch.zero
 
     package init(
         identity: NodeIdentity, start: UInt64, stored: StoredLog, state: ReplicatedState, snapshot: SnapshotDescription?,
