@@ -1,4 +1,4 @@
-package import Raft
+import Raft
 
 /// What a node concludes when it meets another one, and one of the two expected a different disk behind that id and address.
 ///
