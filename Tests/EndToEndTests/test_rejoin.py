@@ -1,11 +1,11 @@
-"""`rejoin` on directories that the promoted cluster already knows. test_sites.py has the runbook."""
+"""`rejoin` on directories that the kept cluster already knows, and what it does to numbers. test_sites.py has the runbook."""
 
 import shutil
 
 import pytest
 from test_autopilot import contents, get, put, refusal
 from test_peers import crc32c
-from test_sites import promote_when_possible, refused, rejoin, succeeds
+from test_sites import promote_when_possible, refused, reinstate, rejoin, request, succeeds
 
 
 @pytest.fixture
@@ -62,3 +62,53 @@ def test_rejoin_undoes_a_removal_only_if_it_never_happened(promoted):
     cluster.run("metadata", "remove-node", "--id", 1, "--yes", node=new)
     refused(rejoin(cluster, old, new), "was removed")
     assert set(cluster.members(new)) == {2}
+
+
+def write(node):
+    """Returns the version id and the revision."""
+    reply = request(node, "PUT", "/photos/report", body=b"report")
+    assert reply.status == 200, reply
+    return reply.headers.get("x-amz-version-id"), int(reply.headers["x-rustfs-revision"])
+
+
+def test_the_earlier_of_two_promotions_is_kept_and_repeats_no_number_of_the_other(own_sites):
+    cluster = own_sites({"east": 1, "west": 1}).start()
+    east, west = cluster.nodes
+    put(east, "/photos")
+    versioning = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+    assert request(west, "PUT", "/photos", query={"versioning": ""}, body=versioning).status == 200
+    west.stop()
+    promote_when_possible(east, "1")
+    kept = dict(write(east) for _ in range(10))
+    east.stop()
+    promote_when_possible(west.start(), "2")
+    dropped = dict(write(west) for _ in range(10))
+    west.stop()
+    assert not kept.keys() & dropped.keys()
+
+    cluster.wait_until_ready(nodes=[east.start()])
+    shutil.copy(cluster.token(node=east), cluster.directory / "east.token")
+    succeeds(rejoin(cluster, west, east))
+    assert write(east)[1] > max(dropped.values())
+    cluster.wait_until_ready(nodes=[west.start()])
+    write(west)
+
+
+def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(promoted):
+    cluster, old, new = promoted
+    last, abandoned = write(new)[1], new.status()["cluster_id"]
+    new.stop()
+    cluster.wait_until_ready(nodes=[old.start()])
+    put(old, "/photos")
+    shutil.copy(cluster.token(node=old), cluster.directory / "east.token")
+    refused(rejoin(cluster, new, old), f"reinstate --abandon {abandoned}")
+    old.stop()
+    succeeds(reinstate(old, abandoned))
+    cluster.wait_until_ready(nodes=[old.start()])
+    assert write(old)[1] > last
+
+    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    assert "report" in succeeds(rejoin(cluster, new, old))
+    cluster.wait_until_ready(nodes=[new.start()])
+    assert request(new, "GET", "/photos/new").status == 404
+    write(new)
