@@ -1,3 +1,4 @@
+import BodyReplication
 import FileAccess
 import Logging
 import MetadataState

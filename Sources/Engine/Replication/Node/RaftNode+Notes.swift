@@ -108,7 +108,8 @@ extension RaftNode {
                 level: obstacle.isPassing ? .notice : .error, "This node has data and cannot bootstrap a cluster yet",
                 metadata: ["reason": "\(obstacle)"])
         case .clusterExists:
-            logger.warning("This node will not bootstrap a second cluster", metadata: ["reason": "\(clusterExistsReason)"])
+            logger.notice(
+                "This node is empty and is waiting to be added to the cluster", metadata: ["reason": "\(clusterExistsReason)"])
         case .founding: logger.notice("Bootstrapped the cluster")
         case .waiting: logger.notice("This node is empty and is waiting to be added to the cluster")
         }
