@@ -1511,7 +1511,7 @@ components:
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
+        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
         program_version: { type: string, description: The version and commit of the responding node. }
@@ -1730,7 +1730,7 @@ components:
         reason: { type: string, description: "Why this node is not ready." }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that were promoted from the same predecessor." }
+        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
     Switch:

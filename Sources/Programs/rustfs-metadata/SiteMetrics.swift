@@ -11,7 +11,7 @@ extension ClusterStatusDocument {
             .flag("autopilot_paused", "1 while the autopilot is paused.", autopilot?.state == .paused),
             .flag("autopilot_plan_unmet", "1 while the living voters do not match the plan.", autopilot?.planMet == false),
             .gauge("bodies_lost", "Object bodies that no member has had since a promotion.", bodies.lost ?? 0),
-            .gauge("rival_clusters", "Other clusters promoted from this one's predecessor.", rivalClusters?.count ?? 0),
+            .gauge("rival_clusters", "Other clusters that compete with this one.", rivalClusters?.count ?? 0),
         ]
         for member in nodes {
             guard let site = member.site, let duty = member.duty else { continue }

@@ -67,6 +67,19 @@ struct BootstrapTests {
         #expect(cluster.nodes.allSatisfy { Self.genesis($0) == nil })
     }
 
+    @Test("Empty nodes that have met a cluster still join one that is restored from a backup")
+    func joinsRestored() throws {
+        let cluster = TestCluster()
+        for id: UInt64 in [2, 3] {
+            let node = try cluster.add(Self.node(id))
+            node.handle(.mistaken, at: cluster.now)
+            node.crash()
+            try node.begin(at: cluster.now)
+        }
+        let restored = try cluster.add(Self.withData(1))
+        try cluster.run { restored.replica?.local.core.configuration.voters.count == 3 }
+    }
+
     @Test("An encounter bars only an empty node, and only an unrelated cluster is a rival")
     func encounters() {
         let (own, old, other) = (ClusterID(1), ClusterID(2), ClusterID(3))
