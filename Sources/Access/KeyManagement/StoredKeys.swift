@@ -22,7 +22,7 @@ struct StoredKeys: Sendable {
             if place.isEmpty { searchedIndex = applied }
             for finding in page.findings {
                 let version = KeyVersion(of: finding.request.expected)
-                if samples.count < KeyCheck.sampleCountMax || samples[version] != nil { samples[version] = finding }
+                if samples.count < KeyAudit.sampleCountMax || samples[version] != nil { samples[version] = finding }
             }
             place = page.next ?? []
         } while place == [1]

@@ -31,7 +31,7 @@ struct SupplyWatch: Sendable {
     }
 
     private func watchKeys() async {
-        var check = KeyCheck(keys)
+        var check = KeyAudit(keys)
         var leaderSamples: [WrappedKey] = []
         var (attemptsLeft, callAt) = (Self.attemptCountMax, ContinuousClock.now)
         var logged: Set<KeyVersion> = []
@@ -67,7 +67,7 @@ struct SupplyWatch: Sendable {
 }
 
 extension Lacks {
-    fileprivate init(_ verdict: KeyCheck.Verdict) {
+    fileprivate init(_ verdict: KeyAudit.Verdict) {
         self = []
         if !verdict.leaderKeys.isEmpty { insert(.leaderKey) }
         if !verdict.objectKeys.isEmpty { insert(.objectKey) }

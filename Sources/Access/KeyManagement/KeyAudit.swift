@@ -4,7 +4,7 @@ package import Engines
 package import MetadataState
 
 /// Finds out whether this node has the cluster's keys before a client needs them. It opens samples, because a name proves nothing.
-package struct KeyCheck: Sendable {
+package struct KeyAudit: Sendable {
     package struct Verdict: Sendable {
         /// The versions that this node cannot open.
         package var leaderKeys: Set<KeyVersion> = []
