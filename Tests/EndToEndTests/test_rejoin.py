@@ -76,7 +76,7 @@ def test_the_earlier_of_two_promotions_is_kept_and_repeats_no_number_of_the_othe
     east, west = cluster.nodes
     put(east, "/photos")
     versioning = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-    assert request(west, "PUT", "/photos", query={"versioning": ""}, body=versioning).status == 200
+    assert request(west, "PUT", "/photos", query="versioning=", body=versioning).status == 200
     west.stop()
     promote_when_possible(east, "1")
     kept = dict(write(east) for _ in range(10))
