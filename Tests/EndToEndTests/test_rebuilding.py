@@ -1,0 +1,82 @@
+"""Reimaged machines, the preview's last contact, and the way back to the original voters."""
+
+import shutil
+import time
+
+from support.admin import ask, rustfs_admin
+from support.cluster import wait_until
+from test_sites import eventually, promote, promote_when_possible, put, wait_for_voters
+
+
+def reimage(nodes):
+    for node in nodes:
+        node.kill()
+        shutil.rmtree(node.data)
+
+
+def wait_until_barred(node):
+    wait_until(lambda: "cluster that already exists" in (node.status() or {}).get("reason", ""), 60, node.log)
+
+
+def wait_for_rivals(first, second):
+    for own, other in ((first, second), (second, first)):
+        rivals = [str(other.status()["cluster_id"])]
+        wait_until(lambda own=own, rivals=rivals: (own.status() or {}).get("rival_clusters") == rivals, 60, own.log)
+
+
+def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_never_stop_it(own_sites):
+    cluster = own_sites({"east": 2}, standby={"west": 1}).start()
+    first, second, survivor = cluster.nodes
+    reimage([first, second])
+    promote_when_possible(survivor, "3")
+    # It cannot bootstrap without the second one, so the test does not depend on the length of its wait.
+    wait_until_barred(first.start())
+    wait_until((first.data / "CLUSTER_EXISTS").exists, 60, first.log)
+    for node in (first, survivor):
+        node.kill()
+    second.start()
+    wait_until_barred(first.start())
+
+    first.kill()
+    (first.data / "CLUSTER_EXISTS").unlink()
+    cluster.wait_until_ready(nodes=[first.start(), second])
+    cluster.wait_until_ready(nodes=[survivor.start()])
+    wait_for_rivals(first, survivor)
+    put(survivor, "/production")
+
+
+def test_a_standby_finds_another_cluster_at_the_address_of_its_voter(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    voter, standby = cluster.nodes
+    standby.stop()
+    reimage([voter])
+    cluster.wait_until_ready(nodes=[voter.start()])
+    wait_until(standby.start().status, 60, standby.log)
+    wait_for_rivals(voter, standby)
+
+
+def test_the_preview_dates_its_lag_and_a_plan_takes_surplus_votes_back(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 2}).start()
+    old, *west = cluster.nodes
+    cluster.wait_until_equal()
+    for node in west:
+        wait_until(lambda node=node: cluster.members(node).get(1, {}).get("status") == "healthy", 60, node.status)
+    old.kill()
+    text = eventually(lambda: promote(west[0], "2,3"))
+    assert " ago, at 2" in text and "stop serving only when" in text, text
+    # The preview has found that no survivor hears a leader, so the last contact was earlier.
+    silent_since = time.monotonic()
+
+    def is_dated(node):
+        at_least = int((time.monotonic() - silent_since) * 1000)
+        status, preview = ask(node, "POST", "/sites/promote", {"survivors": [2, 3], "accept_loss": False})
+        return status == 200 and preview["since_last_contact_ms"] >= at_least and preview["conditions"]
+
+    for node in west:
+        wait_until(lambda node=node: is_dated(node), 60, node.log)
+
+    promote_when_possible(west[0], "2,3")
+    wait_for_voters(cluster, west)
+    eventually(lambda: rustfs_admin("autopilot", "set", "--voters", "west=1", node=west[0]))
+    wait_until(lambda: len(cluster.voters(west[0])) == 1, 60, west[0].status)
+    assert set(cluster.members(west[0])) == {2, 3}
