@@ -58,7 +58,7 @@ package struct FormerStateExport: Sendable {
         }
         if let index = state.skippedRestore { notes.append("Entry \(index) restores a snapshot. The file ends before it.") }
         if state.machine.outside != nil {
-            notes.append("The file has no claim on its outside bodies. Restore it before you drop the claim of its cluster.")
+            notes.append("The file has no claim on its outside bodies. Keep its cluster's claim until you have copied them.")
         }
         if shelf == nil, !shelves.isEmpty { notes.append("This is the node's current state. \(choices)") }
         return (file, notes)
