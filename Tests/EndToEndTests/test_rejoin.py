@@ -87,7 +87,7 @@ def test_the_earlier_of_two_promotions_is_kept_and_repeats_no_number_of_the_othe
     assert not kept.keys() & dropped.keys()
 
     cluster.wait_until_ready(nodes=[east.start()])
-    shutil.copy(cluster.token(node=east), cluster.directory / "east.token")
+    shutil.copy(cluster.token(site="west", node=east), cluster.directory / "east.token")
     succeeds(rejoin(cluster, west, east))
     assert write(east)[1] > max(dropped.values())
     cluster.wait_until_ready(nodes=[west.start()])
@@ -100,7 +100,7 @@ def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(pro
     new.stop()
     cluster.wait_until_ready(nodes=[old.start()])
     put(old, "/photos")
-    shutil.copy(cluster.token(node=old), cluster.directory / "east.token")
+    shutil.copy(cluster.token(site="west", node=old), cluster.directory / "east.token")
     refused(rejoin(cluster, new, old), f"reinstate --abandon {abandoned}")
     old.stop()
     succeeds(reinstate(old, abandoned))
