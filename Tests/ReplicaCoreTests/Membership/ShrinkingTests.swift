@@ -4,7 +4,8 @@ import Testing
 
 @Suite("A plan with fewer voters")
 struct ShrinkingTests {
-    private let (large, small) = (TestCluster.quickPlan(["east": 1, "west": 3]), TestCluster.quickPlan())
+    private let large = TestCluster.quickPlan(["east": 1, "west": 3])
+    private let small = TestCluster.quickPlan()
 
     /// As after a promotion of one old voter and three standbys.
     private func spread() throws -> TestCluster {
