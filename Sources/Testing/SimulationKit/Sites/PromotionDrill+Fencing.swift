@@ -38,7 +38,9 @@ extension PromotionDrill {
         }
         if node.isSuperseded { node.knowsSuccessor = true }
         guard let sender, machine(sender.node).home === chosen, node.isUp else { return }
-        if sender.isRunning, sender.hasState, !sender.isTentative, sender.pendingEpoch == nil { node.knowsSuccessor = true }
+        if sender.isRunning, sender.version >= .epochs, !sender.isTentative, sender.pendingEpoch == nil {
+            node.knowsSuccessor = true
+        }
     }
 
     /// Starts those that are off, and tries to make them serve after they were told.
@@ -65,7 +67,9 @@ extension PromotionDrill {
         chosen = cluster
         for node in cluster.nodes { node.knowsSuccessor = false }
         let voters = cluster.voters.filter { $0.condition == .serves }
-        for node in random.chance(1, in: 2) ? voters : [random.pick(voters)] {
+        let named = (random.chance(1, in: 2) ? voters : [random.pick(voters)]).map(\.id)
+        // A node cannot resume by itself if it is down, or was halted before it had replayed its log.
+        for node in cluster.healthyMembers where named.contains(node.id) || node.version < .epochs {
             try reinstate(node.id, abandoning: other.genesis?.cluster)
         }
         try old.resume {
