@@ -241,6 +241,21 @@ struct PromotionTests {
         #expect(try judge(ids(5, 6), founder, follower, rival).step == .confirm(second))
     }
 
+    @Test("A cluster that one survivor has given up is neither waited for nor an obstacle")
+    func givenUp() throws {
+        let (made, first) = (succession(members(4, 5)), Epoch(above: .zero, at: 5, random: 1))
+        var (founder, second) = (tentative(4, by: made), frozen(5, with: made.survivors))
+        founder.epoch = first
+        second.fence.decided = Mandate(made.predecessor, epoch: Epoch(above: first, at: 6, random: 1))
+        #expect(throws: PromotionRefusal.abandoned(NodeID(4))) { try judge(ids(4, 5), second, founder) }
+
+        var (rival, follower) = (promoted(1, by: succession(members(1), to: 55)), tentative(5, by: made))
+        (rival.leader, rival.epoch) = (NodeID(1), Epoch(above: .zero, at: 4, random: 1))
+        #expect(throws: PromotionRefusal.rivalServes(NodeID(1))) { try judge(ids(4, 5), founder, follower, rival) }
+        follower.ignored = [ClusterID(55)]
+        #expect(try judge(ids(4, 5), founder, follower, rival).step == .confirm(made))
+    }
+
     @Test("A tentative node yields to another promotion of its predecessor, and to no other")
     func overtaken() {
         let (made, other) = (succession(members(4, 5, 6)), succession(members(5), to: 99))

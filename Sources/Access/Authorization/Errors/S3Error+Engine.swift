@@ -133,7 +133,7 @@ extension S3Error {
         case .unavailable where error == .supersededNode:
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,
-                "This node's cluster was superseded and no longer serves requests. Please use the promoted site.")
+                "This node's cluster was superseded and no longer serves requests. Please use the site that has taken over.")
         case .unavailable where error == .olderMembers:
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,

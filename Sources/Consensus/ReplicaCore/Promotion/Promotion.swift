@@ -86,6 +86,7 @@ package struct Promotion: Sendable {
             return
         }
         for report in reports where report.cluster != own.cluster || !report.standing.mayFreeze(with: nodes, in: own.cluster) {
+            if let tentative { try Self.requireProspect(of: tentative, all) }
             throw .busy(report.node)
         }
         founder = try Self.founder(among: reports)
@@ -161,7 +162,12 @@ package struct Promotion: Sendable {
         let line: [ClusterID?] = tentative.successions.map(\.predecessor) + [tentative.cluster]
         for other in all where other.leader != nil && !other.isTentative && !line.contains(other.cluster) {
             guard let made = other.successions.last(where: { line.contains($0.predecessor) }) else { continue }
-            if !tentative.ignores(made.successor, given: other.successions) { throw .rivalServes(other.node) }
+            // With the higher epoch, it is enough that one survivor has given the other cluster up.
+            let survivors = tentative.epoch > other.rank ? tentative.successions.last?.survivors ?? [] : []
+            let judges = [tentative] + all.filter { survivors.member($0.node) != nil }
+            guard judges.contains(where: { $0.ignores(made.successor, given: other.successions) }) else {
+                throw .rivalServes(other.node)
+            }
         }
         for begun in tentative.successions {
             let old = all.filter { $0.cluster == begun.predecessor }
