@@ -18,7 +18,7 @@ from test_vault_answers import Transit, vaults  # noqa: F401
 
 @pytest.fixture
 def cluster(tmp_path):
-    with contextlib.closing(Sites(tmp_path / "sites", {"east": 1}, **CALM)) as made:
+    with contextlib.closing(Sites(tmp_path / "sites", {"east": 1}, raft=CALM)) as made:
         yield made
 
 
@@ -108,9 +108,9 @@ def test_a_standby_with_a_full_disk_or_without_its_outside_store_cannot_take_ove
     objects.s3.put_object(Bucket=objects.bucket, Key="large", Body=bytes(300_000))
     expect(east, "store_access")
     west.stop()
-    cluster.extra, cluster.storage = "", {"reserved_bytes": 1 << 40}
+    cluster.extra, cluster.storage = stores_section(outside.settings()), {"reserved_bytes": 1 << 40}
     cluster.write_configuration(west)
     west.start()
     # The setting has no larger value.
     is_full = shutil.disk_usage(west.data).free < 1 << 40
-    expect(east, *["disk_space"] * is_full, "store_settings")
+    expect(east, *["disk_space"] * is_full, able=not is_full)
