@@ -17,7 +17,7 @@ struct RustFSSimulate: ParsableCommand {
 
             Exit codes: 0 success, 1 an invariant was violated, 64 invalid command line or file, 66 no such file.
             """,
-        subcommands: [TranscriptRun.self, QuorumRun.self, ConfigurationChangeRun.self, LinearizeRun.self]
+        subcommands: [TranscriptRun.self, QuorumRun.self, ConfigurationChangeRun.self, LinearizeRun.self, DisasterRun.self]
     )
 
     @OptionGroup var options: SimulationOptions
