@@ -127,11 +127,11 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .rivalServes(let node):
             "Node \(node) serves another cluster that was promoted from the same one. Either stop that cluster and repeat the command, or keep it and rejoin these nodes to it."
         case .abandoned(let founder):
-            "The other survivors have gone on without node \(founder), so the cluster that it founded will never serve. Stop it, and rejoin or replace it."
+            "The other survivors have gone on without node \(founder), so the cluster that it founded will never serve. Stop it, and rejoin it to their cluster. If that cluster is lost, stop them instead and promote node \(founder) alone."
         case .quorumAnswers(let voters):
             "A quorum of the voters answers (\(list(voters))), so the cluster can elect a leader without a promotion."
         case .otherSurvivors(let nodes):
-            "This cluster is already being promoted, or was promoted, with the survivors \(list(nodes)). Repeat that command; only nodes that no longer answer may be left out."
+            "This cluster is already being promoted, or was promoted, with the survivors \(list(nodes)). Repeat that command; only nodes that no longer answer may be left out. If that is refused too, stop the frozen nodes, run `rustfs-metadata reinstate` on them, and begin again."
         case .superseded(let successor):
             "This node's cluster was superseded by cluster \(successor). \(StopReason.advice(supersededBy: successor))."
         case .damagedFounder(let node):
