@@ -102,6 +102,18 @@ struct FencingTests {
         #expect(old.pendingEpoch == nil && old.hearing(node(2, of: north)).standing == .superseded(by: north))
     }
 
+    @Test("A cluster whose decision waits for the upgrade is a rival of the one that it cannot stop yet")
+    func rivalBeforeUpgrade() throws {
+        var back = try node(1, of: east).hearing(promoted).reinstated(abandoning: west)
+        #expect(!promoted.isRival(of: back))
+        back.version = .sites
+        #expect(back.hearing(promoted).isRunning && promoted.hearing(back).isRunning && promoted.isRival(of: back))
+
+        var later = node(2, of: north)
+        (later.version, later.fence.decided) = (.sites, Mandate(north, epoch: epoch(200)))
+        #expect(later.isRival(of: promoted) && promoted.isRival(of: later))
+    }
+
     @Test("Silent members are called only after a decision")
     func audience() {
         #expect(node(1, of: east).audience(Topology()) { _ in false }.isEmpty)

@@ -127,9 +127,10 @@ package struct MemberReport: Hashable, Sendable {
     /// this one's predecessor and was reinstated.
     package func isRival(of other: MemberReport) -> Bool {
         guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
-        guard isRunning, other.isRunning, rank == .zero || other.rank == .zero || max(epoch, other.epoch) == .zero else {
-            return false
-        }
+        // Below version 14, the higher rank protects its own cluster, but cannot stop the other.
+        let higher = rank > other.rank ? self : other
+        let areOrdered = min(rank, other.rank) > .zero && max(epoch, other.epoch) > .zero && higher.version >= .epochs
+        guard isRunning, other.isRunning, !areOrdered else { return false }
         if other.ignores(cluster, given: successions) { return true }
         return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
             && successions.contains { other.succession(of: $0.predecessor) != nil }
