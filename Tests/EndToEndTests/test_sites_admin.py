@@ -218,5 +218,5 @@ def test_the_console_warns_of_throttling_and_of_what_a_promotion_left(sites, con
     console.sees("Epoch: 5-6-a")
     console.sees("superseded by epoch 7-8-b")
     console.sees("Node 3 lacks the master key.")
-    assert "bodies were lost" in console.page.locator(".note").first.inner_text()
+    assert "bodies were lost" in console.page.locator(".note").filter(has_not_text="superseded by epoch").first.inner_text()
     console.page.unroute_all(behavior="wait")
