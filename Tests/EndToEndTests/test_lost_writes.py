@@ -32,10 +32,11 @@ def save(node, path, *arguments, refusal=None):
 
 def rejoin(node, via):
     """Returns the columns of the detailed list."""
-    offline(node, "rejoin", "--join", via.admin_url, "--token-file", node.cluster.token(site=node.site, node=via))
+    said = offline(node, "rejoin", "--join", via.admin_url, "--token-file", node.cluster.token(site=node.site, node=via))
     (path,) = node.data.glob("lost-changes-*.tsv")
     brief, rows = ([line.split("\t") for line in each.read_text().splitlines()] for each in (path, path.with_suffix(".details")))
     assert brief == [row[:5] for row in rows]
+    assert not rows or f"create --config {node.configuration_path} --data-dir {node.data} --with-data --set-aside " in said
     return rows
 
 

@@ -23,7 +23,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// A node cannot know whether that cluster still exists, or which of the two has the writes that matter.
     package static func advice(supersededBy other: ClusterID) -> String {
-        "The node has kept its data. To keep that cluster, stop the node and run `rustfs-metadata rejoin`, which sets its own "
+        "The node has kept its data. To keep cluster \(other), stop the node and run `rustfs-metadata rejoin`, which sets its own "
             + "writes aside (a reader needs an empty directory instead). If that cluster is lost or was not your choice, run "
             + "`rustfs-metadata reinstate --abandon \(other)`, which stops it (below cluster version 14, stop it yourself). "
             + "See docs/operations/sites.md"

@@ -50,7 +50,9 @@ struct Rejoin: AsyncParsableCommand {
             print("The old metadata is in:")
             for folder in done.setAside { print("  \(folder)") }
             if lost.count > 0, let name = done.setAside.first?.split(separator: "/").last {
-                print("To fetch the lost writes, use `rustfs-metadata snapshot create --with-data --set-aside \(name)`.")
+                let node = (config.map { "--config \($0) " } ?? "") + "--data-dir \(dataDir)"
+                print("To fetch the lost writes, save them with this command, and see docs/operations/lost-writes.md:")
+                print("  rustfs-metadata snapshot create \(node) --with-data --set-aside \(name) --path lost.snap")
             }
         }
         print("Node \(done.node) has joined cluster \(done.cluster) in site \(done.site). Start the server as before.")

@@ -22,7 +22,8 @@ package struct FormerMember: Sendable {
         opening = PromotionOpening(configuration: engine.node, bodiesPath: engine.objectDataPath)
         let (directory, node) = (engine.node.dataDirectory, engine.node.nodeID)
         guard let contents = try opening.file.load(), let cluster = contents.cluster else {
-            throw RaftNodeError.promotion("\(directory) has never been part of a cluster: start the server with --join instead")
+            throw RaftNodeError.promotion(
+                "\(directory) has never been part of a cluster: start the server with --join on an empty directory instead")
         }
         guard contents.identity.node == node else {
             throw NodeIdentityError.anotherNode(directory: directory, belongsTo: contents.identity.node, configured: node)

@@ -30,6 +30,6 @@ struct RemoveNode: AdminCommand {
             "Remove node \(id.rawValue)? Its data directory cannot be used in this cluster again.", isGiven: yes)
         try await command(
             client, .DELETE, "/metadata/nodes/\(id.rawValue)", query: force ? "force=true" : "", seconds: seconds(),
-            sentence: "Node \(id.rawValue) is no longer a member. Stop it and remove its data directory.")
+            sentence: "Node \(id.rawValue) is no longer a member. If it still exists, stop it and remove its data directory.")
     }
 }
