@@ -107,8 +107,12 @@ def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(pro
     cluster.wait_until_ready(nodes=[old.start()])
     assert write(old)[1] > last
 
-    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    assert "keep the directory" in cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    (new.data / "FENCE").write_bytes(b"")
+    refused(rejoin(cluster, new, old), "Delete this file")
+    (new.data / "FENCE").unlink()
     assert "report" in succeeds(rejoin(cluster, new, old))
+    assert "lost-changes-" in succeeds(rejoin(cluster, new, old))
     cluster.wait_until_ready(nodes=[new.start()])
     assert request(new, "GET", "/photos/new").status == 404
     write(new)

@@ -54,6 +54,9 @@ struct Rejoin: AsyncParsableCommand {
                 print("To fetch the lost writes, save them with this command, and see docs/operations/lost-writes.md:")
                 print("  rustfs-metadata snapshot create \(node) --with-data --set-aside \(name) --path lost.snap")
             }
+        } else {
+            // The run that moved the node may have died before it printed the list.
+            print("The node had moved already. Any lost changes are listed in \(dataDir)/lost-changes-*.")
         }
         print("Node \(done.node) has joined cluster \(done.cluster) in site \(done.site). Start the server as before.")
     }

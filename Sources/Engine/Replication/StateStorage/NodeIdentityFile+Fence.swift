@@ -46,7 +46,12 @@ extension NodeIdentityFile {
                 try reader.expectEnd()
                 return owner == identity ? fence : Fence()
             }
-        } catch { throw .damaged(path: fencePath, reason: error.description) }
+        } catch {
+            let advice =
+                "Delete this file, and the node learns the epochs again from the others. If you have reinstated the node "
+                + "and its cluster has not served since, repeat `reinstate` too"
+            throw .damaged(path: fencePath, reason: "\(error.description). \(advice)")
+        }
         throw .unknownVersion(path: fencePath, version)
     }
 }

@@ -27,9 +27,11 @@ struct RemoveNode: AdminCommand {
             for line in RemovalRisk(removing: id.rawValue, from: status).warnings { Console.warn("  \(line)") }
         }
         try Console.confirm(
-            "Remove node \(id.rawValue)? Its data directory cannot be used in this cluster again.", isGiven: yes)
+            "Remove node \(id.rawValue)? Its data directory cannot be used in this cluster again, unless it rejoins from another one.",
+            isGiven: yes)
         try await command(
             client, .DELETE, "/metadata/nodes/\(id.rawValue)", query: force ? "force=true" : "", seconds: seconds(),
-            sentence: "Node \(id.rawValue) is no longer a member. If it still exists, stop it and remove its data directory.")
+            sentence: "Node \(id.rawValue) is no longer a member. If it still exists, stop it and remove its data directory.\n"
+                + "But if it took part in a promotion, keep the directory: `rejoin` needs it, and it may hold lost writes.")
     }
 }
