@@ -41,7 +41,7 @@ def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_s
     promote_when_possible(new, "2,3")
     wait_for_voters(cluster, [new, leftover])
     leftover.kill()
-    wait_until(lambda: not new.status().get("leader_id"), 60, new.status)
+    wait_until(lambda: not (new.status() or {}).get("leader_id"), 60, new.status)
     promote_when_possible(new, "2")
     put(new, "/docs/of-west")
     wait_for_standing(old.start(), SUPERSEDED)
@@ -51,8 +51,8 @@ def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_s
         succeeds(reinstate(chosen, other.status()["cluster_id"]))
         cluster.wait_until_ready(nodes=[chosen.start()])
         put(chosen, "/docs/before")
-        epoch = wait_until(lambda chosen=chosen: chosen.status().get("epoch"), 60, chosen.status)
-        wait_until(lambda other=other, epoch=epoch: other.status().get("superseding_epoch") == epoch, 60, other.status)
+        epoch = wait_until(lambda chosen=chosen: (chosen.status() or {}).get("epoch"), 60, chosen.status)
+        wait_until(lambda other=other, epoch=epoch: (other.status() or {}).get("superseding_epoch") == epoch, 60, other.status)
         assert request(other, "PUT", "/docs/never").status == 503
         if chosen is old:
             wait_for_standing(leftover.start(), SUPERSEDED)

@@ -279,7 +279,7 @@ def test_a_notice_in_an_outside_store_stops_the_old_site_until_it_is_reinstated(
     succeeds(reinstate(old, successor))
     cluster.wait_until_ready(nodes=[old.start()])
     wait_until(lambda: any(key.endswith("/withdrawn") for key in outside.keys("superseded")), 60, outside.keys)
-    epoch = wait_until(lambda: old.status().get("epoch"), 60, old.status)
+    epoch = wait_until(lambda: (old.status() or {}).get("epoch"), 60, old.status)
     wait_until(lambda: any(epoch in key for key in outside.keys("superseded")), 60, outside.keys)
     old.stop()
     wait_for_standing(new.start(), SUPERSEDED)
