@@ -117,7 +117,9 @@ extension Promoter {
     /// Runs until it is cancelled. The stores may be all that two sites can both reach.
     func exchangeNoticesThroughStores() async {
         var posted: Set<SuccessionNotice> = []
+        var served: Mandate?
         repeat {
+            served = node.fence.served
             guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
                 let family = await onLoop({ $0.replica.local.topology.family(of: cluster) })
             else { continue }
@@ -136,7 +138,15 @@ extension Promoter {
             for notice in due.reversed() where !posted.contains(notice) {
                 if await engine.outside.post(notice) { posted.insert(notice) }
             }
-        } while (try? await Task.sleep(for: .milliseconds(settings.storeNoticeMilliseconds))) != nil
+        } while (try? await waitForStoreRound(knowing: served)) != nil
+    }
+
+    /// A new mandate ends the wait, because the other cluster may accept writes until it is in the stores.
+    private func waitForStoreRound(knowing served: Mandate?) async throws {
+        let end = ContinuousClock.now + .milliseconds(settings.storeNoticeMilliseconds)
+        repeat {
+            try await Task.sleep(for: .milliseconds(min(settings.noticeMilliseconds, settings.storeNoticeMilliseconds)))
+        } while node.fence.served == served && ContinuousClock.now < end
     }
 
     private func heed(storedSuccessor successor: ClusterID) async {
