@@ -201,10 +201,8 @@ struct PromotionOpeningTests {
         let member = try FormerMember(
             ReplicatedEngineConfiguration(node: survivor.configuration, objectDataPath: survivor.directory.path))
         var count = 0
-        #expect(
-            try member.listLostChanges(joining: made.successor, [made]) { _ in count += 1 } == [
-                "Changes up to entry \(made.fork.index) may have been kept."
-            ])
+        let doubts = try member.listLostChanges(joining: made.successor, [made]) { _ in count += 1 }
+        #expect(doubts.isEmpty)
         #expect(count == 0)
     }
 

@@ -31,22 +31,27 @@ extension FormerMember {
             let shared = SharedHistory(
                 of: cluster, predecessors: state.machine.topology.predecessors, log: state.stored, with: target,
                 successions: successions)
-            if let shared {
-                if shared.certain < min(shared.possible, state.stored.lastIndex) {
-                    doubts.append("Changes up to entry \(shared.possible) may have been kept.")
-                }
-            } else {
+            if shared == nil {
                 doubts.append(
                     "The two clusters remember no common ancestor. The list has all changes of this node's cluster, and none from before it."
                 )
             }
-            return doubts + (try state.listChanges(after: shared?.certain ?? state.genesis.index, visit))
+            var uncertainCount = 0
+            doubts += try state.listChanges(after: shared?.certain ?? state.genesis.index) { index, change in
+                if let shared, index <= shared.possible { uncertainCount += 1 }
+                try visit(change)
+            }
+            if uncertainCount > 0 {
+                let subject = uncertainCount == 1 ? "change on the first line" : "changes on the first \(uncertainCount) lines"
+                doubts.append("The \(subject) of the list may have been kept.")
+            }
+            return doubts
         } ?? []
     }
 }
 
 extension FormerState {
-    fileprivate func listChanges(after shared: LogIndex, _ visit: (LostChange) throws -> Void) throws -> [String] {
+    fileprivate func listChanges(after shared: LogIndex, _ visit: (LogIndex, LostChange) throws -> Void) throws -> [String] {
         guard shared < machine.appliedIndex else { return [] }
         let reader = MetadataReader(store.makeSnapshot(), tier: .all)
         let history = try reader.changeHistory()
@@ -65,7 +70,8 @@ extension FormerState {
                 let position = change.position
                 if entry.index != position.index { entry = (position.index, requests(at: LogIndex(position.index))) }
                 let version = try? Self.version(of: change.record, reader)
-                try visit(LostChange(change.record, request: entry.requests[position.offset], version: version))
+                let lost = LostChange(change.record, request: entry.requests[position.offset], version: version)
+                try visit(LogIndex(position.index), lost)
             }
             if page.isLast { return doubts }
             listing.after = page.end
