@@ -82,6 +82,7 @@ def test_every_kind_of_event(notifying, receiver):
     assert first["s3"]["bucket"] == {"name": BUCKET, "ownerIdentity": {"principalId": "rustfsadmin"}, "arn": f"arn:aws:s3:::{BUCKET}"}
     assert first["s3"]["object"].items() >= {"size": 4, "eTag": etag}.items() and "versionId" not in first["s3"]["object"]
     assert last["s3"]["object"]["versionId"] == version and "size" not in last["s3"]["object"]
+    assert len({record["s3"]["object"]["sequencer"] for record in receiver.records}) == len(receiver.records)
     assert all(sequencers == sorted(sequencers) for sequencers in receiver.sequencers().values())
 
 

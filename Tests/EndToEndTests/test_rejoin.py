@@ -1,17 +1,29 @@
 """`rejoin` on directories that the kept cluster already knows, and what it does to numbers. test_sites.py has the runbook."""
 
+import contextlib
 import shutil
+import types
 
 import pytest
 from test_autopilot import contents, get, put, refusal
 from test_peers import crc32c
 from test_sites import promote_when_possible, refused, reinstate, rejoin, request, succeeds
 
+from support.clients import make_client
+from support.cluster import wait_until
+from support.receiver import Receiver, notify
+
 
 @pytest.fixture
-def promoted(own_sites):
+def receiver():
+    with contextlib.closing(Receiver()) as instance:
+        yield instance
+
+
+@pytest.fixture
+def promoted(own_sites, receiver):
     """The cluster, its stopped old voter, and the survivor."""
-    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    cluster = own_sites({"east": 1}, standby={"west": 1}, extra=receiver.configuration).start()
     old, new = cluster.nodes
     old.kill()
     promote_when_possible(new, "2")
@@ -94,8 +106,21 @@ def test_the_earlier_of_two_promotions_is_kept_and_repeats_no_number_of_the_othe
     write(west)
 
 
-def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(promoted):
+def next_sequencer(node, receiver):
+    """Writes a key, and returns the sequencer of that event."""
+    s3 = make_client(types.SimpleNamespace(s3_url=f"http://127.0.0.1:{node.s3_port}"))
+    s3.put_bucket_notification_configuration(Bucket="photos", NotificationConfiguration=notify("s3:ObjectCreated:*", prefix="told"))
+    etag = s3.put_object(Bucket="photos", Key="told", Body=str(node.s3_port))["ETag"].strip('"')
+
+    def arrived():
+        return [record["s3"]["object"]["sequencer"] for record in receiver.records if record["s3"]["object"]["eTag"] == etag]
+
+    return wait_until(arrived, 60, node.log)[0]
+
+
+def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(promoted, receiver):
     cluster, old, new = promoted
+    sequencer = next_sequencer(new, receiver)
     last, abandoned = write(new)[1], new.status()["cluster_id"]
     new.stop()
     cluster.wait_until_ready(nodes=[old.start()])
@@ -106,6 +131,7 @@ def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(pro
     succeeds(reinstate(old, abandoned))
     cluster.wait_until_ready(nodes=[old.start()])
     assert write(old)[1] > last
+    assert next_sequencer(old, receiver) > sequencer
 
     assert "keep the directory" in cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
     (new.data / "FENCE").write_bytes(b"")

@@ -71,6 +71,7 @@ import Testing
                 ("backdated version", [UInt64(VersionRecord.Layout.backdatedVersion)]),
                 ("change", [UInt64(ChangeRecord.layoutVersion)]),
                 ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
+                ("change sequenced by its revision", [UInt64(ChangeRecord.sequencedLayoutVersion)]),
             ]),
         Table(header: ["field", "offset", "bytes"], rows: versionFields),
         Table(

@@ -6,15 +6,15 @@ import Testing
 
 @Suite("What targets are told")
 struct MessageTests {
-    @Test("An event has the form of S3")
-    func record() throws {
+    @Test("An event has the form of S3", arguments: [(false, "000000000000001F"), (true, "00060000000000AB")])
+    func record(isUpgraded: Bool, number: String) throws {
         let change = ListedChange(
             position: CommitPosition(index: 0x1F, offset: 2),
             record: ChangeRecord(
                 .objectCreated, timestamp: 1_795_499_050_007, precedingByteCount: 0,
                 cause: ChangeCause(actor: "AIDA", means: .copy), bucket: "b", bucketID: BucketID(1), key: Array("a b/ü".utf8),
                 versionID: .version(CommitPosition(index: 0x1F, offset: 2)), size: 5,
-                etag: EntityTag(high: 1, low: 2, partCount: 3))
+                etag: EntityTag(high: 1, low: 2, partCount: 3), revision: 0x6_0000_0000_00AB, isSequencedByRevision: isUpgraded)
         )
         let bucket = BucketInfo(
             name: "b", createdMilliseconds: 0, owner: Owner(canonicalID: "owner", displayName: "O"), versioning: .enabled,
@@ -26,7 +26,7 @@ struct MessageTests {
             "eventTime":"2026-11-24T05:44:10.007Z","eventVersion":"2.1",\
             "requestParameters":{"sourceIPAddress":""},"responseElements":{"x-amz-id-2":"","x-amz-request-id":""},\
             "s3":{"bucket":{"arn":"arn:aws:s3:::b","name":"b","ownerIdentity":{"principalId":"owner"}},"configurationId":"r",\
-            "object":{"eTag":"00000000000000010000000000000002-3","key":"a+b/%C3%BC","sequencer":"000000000000001F00000002",\
+            "object":{"eTag":"00000000000000010000000000000002-3","key":"a+b/%C3%BC","sequencer":"\(number)00000002",\
             "size":5,"versionId":"AAAAAAAAAB8AAAAC"},"s3SchemaVersion":"1.0"},"userIdentity":{"principalId":"AIDA"}}]}
             """
         #expect(String(decoding: message.bytes, as: UTF8.self) == expected)

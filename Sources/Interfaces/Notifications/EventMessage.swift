@@ -105,11 +105,14 @@ extension EventMessage.Record {
             object: Object(
                 key: URLEscape.encode(record.key), size: isRemoval ? nil : record.size,
                 eTag: isRemoval ? nil : String(record.etag.quoted.dropFirst().dropLast()), versionId: versionID,
-                sequencer: Self.sequencer(change.position)))
+                sequencer: Self.sequencer(of: change)))
     }
 
     /// Texts of one length, so that of two events of a key the later one has the greater text.
-    private static func sequencer(_ position: CommitPosition) -> String {
-        (position.index.hexadecimal + position.offset.hexadecimal).uppercased()
+    ///
+    /// Revisions rise with each epoch, and log indexes do not. Every revision exceeds the indexes from before there were epochs.
+    private static func sequencer(of change: ListedChange) -> String {
+        let number = change.record.isSequencedByRevision ? change.record.revision : change.position.index
+        return (number.hexadecimal + change.position.offset.hexadecimal).uppercased()
     }
 }

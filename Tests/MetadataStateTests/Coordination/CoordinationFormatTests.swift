@@ -87,6 +87,21 @@ import Testing
         }
     }
 
+    @Test("Only changes to objects that are made at version 14 are sequenced by their revisions")
+    func sequencedChanges() throws {
+        var harness = try ApplyHarness()
+        harness.coordinates = true
+        for (bucket, isUpgraded) in [("old", false), ("new", true)] {
+            harness.keepsLastGoodCopy = isUpgraded
+            try harness.make(Sample.createBucket(bucket))
+            try harness.make(Sample.put(bucket, "k"))
+        }
+        let records = try harness.changes().map(\.record)
+        let layouts: [UInt8] = records.map { $0.encode()[0] }
+        #expect(layouts == [1, 2, 1, 3])
+        #expect(records.map(\.isSequencedByRevision) == [false, false, false, true])
+    }
+
     @Test("A lease's user follows its other fields")
     func leaseUser() {
         var lease = LeaseRecord(account: "a", holder: "h", ttlMilliseconds: 5, confirmedAt: 6)

@@ -59,6 +59,9 @@ package struct ChangeRecord: Hashable, Sendable {
     /// The revision follows the layout version.
     package static let revisedLayoutVersion: UInt8 = 2
 
+    /// The same fields, for a change that `isSequencedByRevision`.
+    package static let sequencedLayoutVersion: UInt8 = 3
+
     package enum Kind: UInt8, Sendable, CaseIterable {
         case objectCreated = 1
         /// For good: a version that was named, or the object of a bucket without versioning.
@@ -75,6 +78,8 @@ package struct ChangeRecord: Hashable, Sendable {
     }
 
     package var kind: Kind
+    /// The layout version, if there is a revision.
+    private let revisedLayout: UInt8
     /// Milliseconds UTC.
     package var timestamp: UInt64
     /// Of all records before this one in its history.
@@ -97,9 +102,10 @@ package struct ChangeRecord: Hashable, Sendable {
         _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, bucketID: BucketID,
         key: [UInt8] = [],
         versionID: ObjectVersionID? = nil, size: UInt64 = 0, etag: EntityTag = EntityTag(high: 0, low: 0),
-        tags: [ResourceTag] = [], revision: UInt64 = 0
+        tags: [ResourceTag] = [], revision: UInt64 = 0, isSequencedByRevision: Bool = false
     ) {
         self.kind = kind
+        revisedLayout = isSequencedByRevision ? Self.sequencedLayoutVersion : Self.revisedLayoutVersion
         self.timestamp = timestamp
         self.precedingByteCount = precedingByteCount
         self.cause = cause
@@ -119,6 +125,10 @@ package struct ChangeRecord: Hashable, Sendable {
     /// Whether the bucket may admit other callers after this change than before.
     package var mayAffectBucketAccess: Bool { kind == .bucketChanged && etag != Self.sameAccessMark }
 
+    /// Whether the change's event takes its sequencer from the revision, as changes to objects do from `ClusterVersion.epochs` on.
+    /// It is stored, so that an event that is repeated after an upgrade keeps its sequencer.
+    package var isSequencedByRevision: Bool { revision != 0 && revisedLayout == Self.sequencedLayoutVersion }
+
     /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
     private static let fixedByteCountMax = 61 + (1 + KeySchema.positionByteCount) + 3 * 2
 
@@ -127,7 +137,7 @@ package struct ChangeRecord: Hashable, Sendable {
             Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
             + (tags.isEmpty ? 0 : tags.encodedByteCount)
         return [UInt8](byteCountMax: byteCountMax) { bytes in
-            bytes.append(revision == 0 ? Self.layoutVersion : Self.revisedLayoutVersion)
+            bytes.append(revision == 0 ? Self.layoutVersion : revisedLayout)
             if revision != 0 { bytes.appendLittleEndian(revision) }
             bytes.append(kind.rawValue)
             bytes.append(cause.means.rawValue)
@@ -157,7 +167,7 @@ package struct ChangeRecord: Hashable, Sendable {
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {
         var reader = RecordReader("ChangeRecord")
         let layout = try reader.readUInt8(bytes)
-        let revision = layout == revisedLayoutVersion ? try reader.readUInt64(bytes) : 0
+        let revision = layout == revisedLayoutVersion || layout == sequencedLayoutVersion ? try reader.readUInt64(bytes) : 0
         guard layout == layoutVersion || revision != 0 else {
             throw RecordDamage("ChangeRecord", "its layout version is unknown")
         }
@@ -187,7 +197,7 @@ package struct ChangeRecord: Hashable, Sendable {
         return ChangeRecord(
             kind, timestamp: timestamp, precedingByteCount: preceding, cause: ChangeCause(actor: actor, means: means),
             bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags,
-            revision: revision)
+            revision: revision, isSequencedByRevision: layout == sequencedLayoutVersion)
     }
 }
 

@@ -65,7 +65,8 @@ extension MetadataStateMachine {
         let change = ChangeRecord(
             kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
             bucketID: bucket.id, key: key,
-            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision
+            versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision,
+            isSequencedByRevision: keepsLastGoodCopy
         ).encode()
         feed.byteCount += UInt64(change.count)
         writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)
