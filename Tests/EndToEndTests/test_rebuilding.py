@@ -5,7 +5,19 @@ import time
 
 from support.admin import ask, rustfs_admin
 from support.cluster import wait_until
-from test_sites import eventually, promote, promote_when_possible, put, wait_for_voters
+from test_lost_writes import offline, save
+from test_sites import (
+    SUPERSEDED,
+    eventually,
+    promote,
+    promote_when_possible,
+    put,
+    reinstate,
+    request,
+    standing,
+    succeeds,
+    wait_for_voters,
+)
 
 
 def reimage(nodes):
@@ -24,7 +36,15 @@ def wait_for_rivals(first, second):
         wait_until(lambda own=own, rivals=rivals: (own.status() or {}).get("rival_clusters") == rivals, 60, own.log)
 
 
-def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_never_stop_it(own_sites):
+def expect_both_to_serve(first, second):
+    wait_for_rivals(first, second)
+    # A node that yields does so a second after the probe.
+    time.sleep(2)
+    for node in (first, second):
+        wait_until(lambda node=node: request(node, "PUT", "/both").status in (200, 409), 60, node.log)
+
+
+def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_then_yield_to_it(own_sites):
     cluster = own_sites({"east": 2}, standby={"west": 1}).start()
     first, second, survivor = cluster.nodes
     reimage([first, second])
@@ -40,9 +60,37 @@ def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_never_stop
     first.kill()
     (first.data / "CLUSTER_EXISTS").unlink()
     cluster.wait_until_ready(nodes=[first.start(), second])
+    put(first, "/stray")
     cluster.wait_until_ready(nodes=[survivor.start()])
-    wait_for_rivals(first, survivor)
+    # The other one may lose its quorum before it can yield.
+    stopped, *_ = wait_until(lambda: [node for node in (first, second) if standing(node) == SUPERSEDED], 60, first.log)
     put(survivor, "/production")
+
+    for node in (first, second):
+        node.kill()
+    token = cluster.token(site="east", node=survivor)
+    offline(stopped, "rejoin", "--join", survivor.admin_url, "--token-file", token, refusal="join as a new node")
+    save(stopped, cluster.directory / "stray.snap")
+    for node in (first, second):
+        succeeds(reinstate(node, survivor.status()["cluster_id"]))
+    cluster.wait_until_ready(nodes=[first.start(), second.start()])
+    expect_both_to_serve(first, survivor)
+    assert request(first, "HEAD", "/stray").status == 200
+
+
+def test_a_promoted_leftover_does_not_stop_a_restored_cluster(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    voter, leftover = cluster.nodes
+    snapshot = cluster.directory / "state.snap"
+    put(voter, "/docs")
+    cluster.run("metadata", "snapshot", "create", "--path", snapshot, node=voter)
+    reimage([voter])
+    promote_when_possible(leftover, "2")
+    leftover.kill()
+    cluster.wait_until_ready(nodes=[voter.start()])
+    eventually(lambda: rustfs_admin("metadata", "snapshot", "restore", "--path", snapshot, "--yes", node=voter))
+    cluster.wait_until_ready(nodes=[leftover.start()])
+    expect_both_to_serve(voter, leftover)
 
 
 def test_a_standby_finds_another_cluster_at_the_address_of_its_voter(own_sites):

@@ -34,7 +34,7 @@ package enum ReinstateRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         switch self {
         case .ownCluster(let cluster): "belongs to cluster \(cluster) itself"
         case .mustAbandon(let other):
-            "was superseded by cluster \(other). To stop that cluster and go on without its writes, add --abandon \(other)"
+            "was superseded by cluster \(other). To stop that cluster (unless it is unrelated) and go on without its writes, add --abandon \(other)"
         case .notStopped(let cluster): "of cluster \(cluster) is neither frozen nor superseded, so it can start as it is"
         case .hasLeft: "has already left its old cluster. Finish the promotion, or rejoin the node to the cluster that serves"
         }

@@ -1,4 +1,5 @@
 import BodyReplication
+import Engines
 import FileAccess
 import Logging
 import MetadataState
@@ -42,7 +43,7 @@ extension RaftNode {
             }
             guard isNews else { return }
             logger.critical(
-                "Two unrelated clusters claim the same node, and neither will stop: keep the one with your data, and rebuild the nodes of the other (docs/operations/sites.md#rebuild-a-site)",
+                "Two unrelated clusters claim the same node, and both may accept writes: keep the one with your data, and rebuild the nodes of the other (docs/operations/sites.md#rebuild-a-site)",
                 metadata: ["cluster": "\(cluster)", "node": "\(peer)"])
         }
     }
@@ -63,6 +64,7 @@ extension RaftNode {
         guard stopReason == nil, let cluster = replica.local.cluster else { return nil }
         var answer = [Self.probeCode]
         answer.appendLittleEndian(cluster.rawValue)
+        if yields(to: NodeID(caller.node)) { answer.appendLittleEndian(identity.incarnation.rawValue) }
         return answer
     }
 
@@ -80,13 +82,55 @@ extension RaftNode {
         let caller = configuration.caller(identity, in: replica.local.cluster, on: loop)
         let timeout = configuration.promotion.surveyMilliseconds
         for member in members {
-            promotion.spawn { [self] _ in
+            promotion.spawn { [self] promoter in
                 let answer = await caller.call(PeerContact(member), [Self.probeCode], timeoutMilliseconds: timeout)
                 var reader = BytesReader(answer ?? [])
                 guard (try? reader.readUInt8()) == Self.probeCode, let cluster = try? reader.readUInt64() else { return }
                 try? await loop.submit { [self] in meet(member.node, of: ClusterID(cluster)) }.get()
+                guard let incarnation = try? reader.readUInt64(), let own = await promoter.report(), own.mayClaim,
+                    let claimed = own.cluster, await promoter.isCurrent()
+                else { return }
+                var claim = [Self.probeCode]
+                for number in [claimed.rawValue, own.node.rawValue] { claim.appendLittleEndian(number) }
+                let found = Member(NodeIdentity(member.node, Incarnation(incarnation)), address: member.address)
+                _ = await caller.call(PeerContact(found), claim, timeoutMilliseconds: timeout)
             }
         }
+    }
+
+    // MARK: Claims
+
+    private func yields(to claimant: NodeID) -> Bool {
+        configuration.tls != nil
+            && memberReport().yields(to: claimant, genesis: replica.local.genesis, restore: replica.local.restore)
+    }
+
+    /// Nil: it is another call. The fence stays as it is, because the epochs of unrelated clusters must never meet.
+    func answerClaim(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
+        var reader = BytesReader(question)
+        guard (try? reader.readUInt8()) == Self.probeCode, let cluster = try? ClusterID(reader.readUInt64()),
+            let claimant = try? NodeID(reader.readUInt64()), strangers.contains(cluster)
+        else { return nil }
+        promotion.spawn { promoter in
+            // The pause leaves the other members a quorum to confirm their states too.
+            guard await promoter.isCurrent(),
+                (try? await Task.sleep(for: .milliseconds(promoter.settings.noticeMilliseconds))) != nil
+            else { return }
+            await promoter.exclusively { own in
+                guard await promoter.onLoop({ $0.yields(to: claimant) }) == true else { return nil }
+                try await promoter.adopt(Stance(.superseded(by: cluster)), own)
+                return nil
+            }
+        }
+        return loop.makeSucceededFuture([Self.probeCode])
+    }
+}
+
+extension Promoter {
+    /// Whether the cluster has a quorum now, and this node has applied all that it has committed.
+    fileprivate func isCurrent() async -> Bool {
+        guard await report()?.leader != nil else { return false }
+        return (try? await engine.view(.linearizable)) != nil
     }
 }
 

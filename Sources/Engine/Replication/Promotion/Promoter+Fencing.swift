@@ -31,7 +31,7 @@ extension Promoter {
         }
     }
 
-    private func adopt(_ next: Stance, _ own: MemberReport) async throws {
+    func adopt(_ next: Stance, _ own: MemberReport) async throws {
         do {
             try await record(next.fence)
             if next.standing != own.standing { try await record(next.standing) }

@@ -196,7 +196,9 @@ extension ReplicatedEngine {
         node.promotion.values.withLock { $0.promoter = promoter }
         _ = await promoter.onLoop { node in
             node.transport.answerCall = { [weak node, state = node.promotion, loop = node.loop] bytes in
-                guard let question = try? PromotionCall(decoding: bytes) else { return node?.answerKeyCall(bytes) }
+                guard let question = try? PromotionCall(decoding: bytes) else {
+                    return node?.answerClaim(bytes) ?? node?.answerKeyCall(bytes)
+                }
                 let promise = loop.makePromise(of: [UInt8].self)
                 if !state.spawn({ promise.succeed(await $0.answer(question).encoded()) }) { promise.fail(CancellationError()) }
                 return promise.futureResult
