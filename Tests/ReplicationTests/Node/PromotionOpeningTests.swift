@@ -206,6 +206,21 @@ struct PromotionOpeningTests {
         #expect(count == 0)
     }
 
+    @Test("Rejoin doubts only the listed changes that precede the fork", arguments: [false, true])
+    func doubtfulChanges(precedesFork: Bool) throws {
+        let other = Succession(
+            predecessor: made.predecessor, successor: made.successor,
+            fork: LogEnd(term: Term(3), index: precedesFork ? made.committed.next : made.committed),
+            committed: LogIndex(made.committed.rawValue - 1), founder: made.founder, survivors: made.survivors)
+        let member = try FormerMember(
+            ReplicatedEngineConfiguration(node: survivor.configuration, objectDataPath: survivor.directory.path))
+        var count = 0
+        let doubts = try member.listLostChanges(joining: other.successor, [other]) { _ in count += 1 }
+        let expected: [String] = precedesFork ? ["The change on the first line of the list may have been kept."] : []
+        #expect(doubts.filter { $0.hasSuffix("kept.") } == expected)
+        #expect(count == 1)
+    }
+
     @Test("A recalled follower has its store and its log again")
     func returning() throws {
         try survivor.file.record(.following(departure))
