@@ -31,7 +31,7 @@ extension ReachableGroup {
         let writers = writers
         var names: String { nodes.map(\.id).listed }
         guard let leader = writers.first else {
-            let candidates = nodes.filter { $0.disk.state != nil || $0.disk.shelf != nil }
+            let candidates = nodes.filter { $0.disk.state != nil || $0.disk.shelf != nil }.sorted { $0.choice > $1.choice }
             if candidates.isEmpty || candidates.contains(where: { restoresService(through: $0.id, from: number) }) {
                 return nil
             }
@@ -110,6 +110,7 @@ extension ReachableGroup {
                 case .superseded(let winner)?: guard group.reinstate(fellows, abandoning: winner) else { return false }
                 case .abandoned(id)?: for other in node.report.members where other.node != id { group.stop(other.node) }
                 case .abandoned(let founder)?: group.stop(founder)
+                case .leaderReturned(let leader)? where group[leader]?.cluster != group[id]?.cluster: group.stop(leader)
                 // A frozen node advises `reinstate` if its promotion cannot be finished.
                 case _?: for frozen in fellows where frozen.isFrozen { group.thaw(frozen) }
                 case nil: break

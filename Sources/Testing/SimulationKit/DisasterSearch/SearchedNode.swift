@@ -119,6 +119,11 @@ final class SearchedNodes {
         if let node = known[disk] { return node }
         var settled = disk
         if disk.choice <= disk.view?.choice ?? 0 { settled.choice = 0 }
+        switch disk.stance.standing {
+        case .following, .returning: break
+        // No other standing names the folders.
+        case .ordinary, .frozen, .founding, .superseded: settled.shelf = nil
+        }
         // A node looks at what it knows itself in every round.
         if let stance = disk.reaction(hearing: []) { settled.stance = stance }
         let node = settled == disk ? SearchedNode(disk, number: UInt32(all.count)) : node(settled)
