@@ -83,12 +83,12 @@ def test_a_promoted_leftover_does_not_stop_a_restored_cluster(own_sites):
     voter, leftover = cluster.nodes
     snapshot = cluster.directory / "state.snap"
     put(voter, "/docs")
-    cluster.run("metadata", "snapshot", "create", "--path", snapshot, node=voter)
+    cluster.run("metadata", "snapshot", "create", "--path", snapshot, "--with-data", node=voter)
     reimage([voter])
     promote_when_possible(leftover, "2")
     leftover.kill()
+    offline(voter, "restore", "--path", snapshot)
     cluster.wait_until_ready(nodes=[voter.start()])
-    eventually(lambda: rustfs_admin("metadata", "snapshot", "restore", "--path", snapshot, "--yes", node=voter))
     cluster.wait_until_ready(nodes=[leftover.start()])
     expect_both_to_serve(voter, leftover)
 
