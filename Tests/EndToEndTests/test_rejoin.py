@@ -5,13 +5,12 @@ import shutil
 import types
 
 import pytest
-from test_autopilot import contents, get, put, refusal
-from test_peers import crc32c
-from test_sites import promote_when_possible, refused, reinstate, rejoin, request, succeeds
-
 from support.clients import make_client
 from support.cluster import wait_until
 from support.receiver import Receiver, notify
+from test_autopilot import contents, get, put, refusal
+from test_peers import crc32c
+from test_sites import promote_when_possible, refused, reinstate, rejoin, request, succeeds
 
 
 @pytest.fixture
