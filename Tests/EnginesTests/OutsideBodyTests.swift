@@ -77,6 +77,20 @@ struct OutsideBodyTests {
         }
     }
 
+    @Test("A mandate or a withdrawal beyond the first page of a listing is found")
+    func pagedNotices() async throws {
+        try await withEngine { engine in
+            _ = try await put("k", block + 5, engine)
+            for number in 1000...2000 {
+                try await store.put("superseded/77/epochs/\(number)-2-3/88", ByteBuffer())
+                try await store.put("superseded/ab/cd/\(number)", ByteBuffer())
+            }
+            #expect(await engine.outside.exchangeMandates(nil, family: "77").last == "2000-2-3/88")
+            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: nil)))
+            #expect(await engine.outside.notice(about: "ab") == nil)
+        }
+    }
+
     @Test("A writer puts nothing once its reservation has ended")
     func lapse() async throws {
         try await withEngine { engine in

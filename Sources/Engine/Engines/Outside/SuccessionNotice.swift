@@ -44,8 +44,8 @@ extension OutsideBodyStore {
         let prefix = SuccessionNotice.prefix(about: family) + "epochs/"
         var all: [String] = []
         for client in (try? registeredClients()) ?? [] {
-            guard let page = try? await client.list(prefix: prefix, after: nil) else { continue }
-            let found = page.entries.filter { $0.key.hasPrefix(prefix) }.map { String($0.key.dropFirst(prefix.count)) }
+            guard let keys = await client.noticeKeys(under: prefix) else { continue }
+            let found = keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
             if let own, !found.contains(own) { _ = try? await client.put(prefix + own, ByteBuffer()) }
             all += found
         }
@@ -61,14 +61,12 @@ extension OutsideBodyStore {
     private func listNotice(about cluster: String) async -> SuccessionNotice? {
         var notices: [SuccessionNotice] = []
         for client in (try? registeredClients()) ?? [] {
-            guard let page = try? await client.list(prefix: SuccessionNotice.prefix(about: cluster), after: nil) else {
-                continue
-            }
-            var found = page.entries.compactMap { SuccessionNotice(key: $0.key) }.filter { $0.predecessor == cluster }
+            guard let keys = await client.noticeKeys(under: SuccessionNotice.prefix(about: cluster)) else { continue }
+            var found = keys.compactMap { SuccessionNotice(key: $0) }.filter { $0.predecessor == cluster }
             // What was promoted from an abandoned cluster is abandoned too.
             for abandoned in found where abandoned.forkIndex == nil {
-                let later = try? await client.list(prefix: SuccessionNotice.prefix(about: abandoned.successor), after: nil)
-                let heirs = later?.entries.compactMap { SuccessionNotice(key: $0.key)?.successor }
+                let later = await client.noticeKeys(under: SuccessionNotice.prefix(about: abandoned.successor))
+                let heirs = later?.compactMap { SuccessionNotice(key: $0)?.successor }
                 found.removeAll { $0.forkIndex != nil && heirs?.contains($0.successor) != false }
             }
             notices += found
@@ -80,5 +78,20 @@ extension OutsideBodyStore {
     private func registeredClients() throws(EngineError) -> [any OutsideStore] {
         let state = try engine().publication.view().outside
         return settings.stores.filter { state?[store: $0.name] != nil }.map(\.client)
+    }
+}
+
+extension OutsideStore {
+    /// A store may end a page early, and the newest mandate and a withdrawal come last. Nil: it gives no complete answer.
+    fileprivate func noticeKeys(under prefix: String) async -> [String]? {
+        // A listing that never ends must not keep the node from the other stores.
+        let pageCountMax = 100
+        var keys: [String] = []
+        for _ in 0..<pageCountMax {
+            guard let page = try? await list(prefix: prefix, after: keys.last) else { return nil }
+            keys += page.entries.map(\.key)
+            if page.isLast || page.entries.isEmpty { return keys }
+        }
+        return nil
     }
 }
