@@ -17,6 +17,8 @@ package struct KeyAudit: Sendable {
 
     /// Of each source. This bounds the requests to Vault, and the size of the leader's answer.
     static let sampleCountMax = 256
+    /// Clients share this node's rate limit in Vault, which may block the node for a while after a burst.
+    private static let vaultPause = Duration.milliseconds(50)
 
     private let keys: KeyManager
     private var stored = StoredKeys()
@@ -60,6 +62,7 @@ package struct KeyAudit: Sendable {
         guard sample.provider == .vault, let vault = keys.vault else { return keys.unwrapAtHand(sample) != nil }
         guard vault.problem == nil else { return nil }
         if let known = vaultAnswers[sample] { return known.opens }
+        guard (try? await Task.sleep(for: Self.vaultPause)) != nil else { return nil }
         let isOpen = (try? await vault.unwrap(sample, for: .reading)) != nil
         guard vault.problem == nil else { return nil }
         vaultAnswers[sample] = (isOpen, Self.expiry(ofSuccess: isOpen))
