@@ -269,6 +269,16 @@ struct PromotionTests {
         #expect(node.told([other]) == nil)
     }
 
+    @Test("Survivors that have lost their founder are told which cluster has outranked theirs")
+    func outrankedWithoutFounder() {
+        let made = succession(members(4, 5, 6))
+        var informed = tentative(6, by: made)
+        informed.fence.served = Mandate(ClusterID(99), epoch: Epoch(above: .zero, at: 1000, random: 1))
+        #expect(throws: PromotionRefusal.superseded(by: ClusterID(99))) {
+            try judge(ids(5, 6), tentative(5, by: made), informed)
+        }
+    }
+
     @Test("A founder goes on alone only if no other survivor and no old leader answers")
     func alone() throws {
         let made = succession(members(4, 5))

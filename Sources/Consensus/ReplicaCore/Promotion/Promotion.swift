@@ -150,6 +150,10 @@ package struct Promotion: Sendable {
         guard let waiting = reports.first(where: { $0.isTentative && $0.isRunning }), let begun = waiting.successions.last,
             !notices.contains(where: { $0.successor == begun.successor })
         else { return nil }
+        // Advice about the founder is of no use to survivors that go on without it.
+        if !reports.contains(where: { $0.node == begun.founder }), let winner = waiting.knowing(all.map(\.news)).outranking {
+            throw .superseded(by: winner.cluster)
+        }
         if case .superseded? = waiting.reaction(hearing: all.map(\.news), start: 0)?.standing {
             throw .abandoned(begun.founder)
         }
