@@ -209,7 +209,9 @@ private func decoded<Record>(
 
     @Test("An unknown layout version is damage, whatever follows", arguments: cases)
     func layoutVersion(record: Case) {
-        for version: UInt8 in [0, 1, 2, 3, 255] where version != record.bytes[0] {
+        // Two layouts of a change have the same fields.
+        let known: [UInt8] = record.description == "change" ? [2, 3] : [record.bytes[0]]
+        for version: UInt8 in [0, 1, 2, 3, 4, 255] where !known.contains(version) {
             #expect(throws: RecordDamage.self) { try record.recode([version] + record.bytes.dropFirst()) }
         }
     }
