@@ -121,6 +121,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     @safe @exclusivity(unchecked) private var isActing = false
     @safe @exclusivity(unchecked) private var willAct = false
     private var notes = NoteGate()
+    private var hasStarted = false
 
     init(_ opened: OpenedNode, group: MultiThreadedEventLoopGroup) {
         configuration = opened.configuration
@@ -386,8 +387,10 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
                     bulkDelegate: bulkLanes, admission: { [unowned self] in admission(of: $0) })
             }.get()
             try await loop.submit { [self] in
+                hasStarted = true
                 observeOwnAddress()
                 scheduleTick()
+                if let stopReason { stopped(stopReason) }
                 act()
             }.get()
             bodies.start()
@@ -497,6 +500,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         redirectLeaseCalls(nil)
         leadership.store(false, ordering: .relaxed)
         if case .shutdown = reason { return }
+        // A closed transport cannot start, so `start` does the rest.
+        guard hasStarted else { return }
         if reason == .frozen || reason == .reopening {
             // The other survivors still call on the peer port.
             timer.take()?.cancel()
