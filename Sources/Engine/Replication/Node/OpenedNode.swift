@@ -94,6 +94,7 @@ extension RaftNode {
             try bodies.store.removeTemporaryFiles()
             try PromotionOpening(configuration: configuration, bodiesPath: bodies.path).run()
             let opened = try recover(configuration, bodies, relay)
+            FormerState.removeLeftovers(configuration, bodiesPath: bodies.path)
             let node = RaftNode(opened, group: MultiThreadedEventLoopGroup(numberOfThreads: 2))
             relay.connect(node)
             return node

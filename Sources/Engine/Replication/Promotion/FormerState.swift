@@ -1,6 +1,7 @@
 import FileAccess
 import KeyValueStore
 import MetadataState
+import ObjectDataStore
 import Raft
 import RaftStorage
 import ReplicaCore
@@ -8,7 +9,7 @@ import ReplicaCore
 /// A private copy of a state that no replica is running on, with its whole log applied: another node may have acknowledged an
 /// entry that this one never knew as committed. The original files are only read. Every call blocks.
 struct FormerState {
-    /// In `kv_path`. The next copy removes what a crash has left there.
+    /// In `kv_path`. The next copy or start removes what a crash has left there.
     static let folderName = "former-state"
 
     let genesis: Genesis
@@ -44,6 +45,17 @@ struct FormerState {
             try? fileSystem.unlink("\(path)/\(DataDirectoryLock.fileName)")
             withExtendedLifetime(lock) { _ = try? fileSystem.removeDirectory(path) }
         }
+    }
+
+    /// Removes the links of a command that was killed, which would keep deleted files on the disk. A command that still runs holds
+    /// the folder's lock. A failure must not keep the node from starting.
+    static func removeLeftovers(_ node: RaftNodeConfiguration, bodiesPath: String) {
+        let (copy, bodies) = ("\(node.statePaths.keyValue)/\(folderName)", "\(bodiesPath)/\(ObjectDataStore.formerBodiesName)")
+        guard [copy, bodies].contains(where: { (try? node.fileSystem.exists($0)) == true }),
+            let folder = try? Folder(copy, node.fileSystem)
+        else { return }
+        try? node.fileSystem.removeAll(bodies)
+        folder.remove()
     }
 
     /// `close` must follow.
