@@ -2,5 +2,5 @@
 extension EngineError {
     package static let overloaded = EngineError(.timeout, "the node is overloaded: too many requests are waiting")
     package static let supersededNode = EngineError(
-        .unavailable, "this node's cluster was superseded by a promoted site, which it must rejoin")
+        .unavailable, "this node's cluster was superseded by another one; the node's log says what to do")
 }

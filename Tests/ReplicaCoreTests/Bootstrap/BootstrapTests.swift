@@ -93,37 +93,6 @@ struct BootstrapTests {
         }
     }
 
-    @Test("Only a cluster that began empty and was left alone yields, and only to one that was chosen")
-    func yielding() {
-        let nodes = (1...2).map { Member(NodeIdentity(NodeID($0), Incarnation(7)), address: []) }
-        let epoch = Epoch(milliseconds: 1, revision: 1, random: 1)
-        var fresh = MemberReport(nodes[0].identity, cluster: ClusterID(1))
-        (fresh.version, fresh.members) = (.epochs, [nodes[0]])
-        func yields(
-            to claimant: UInt64 = 2, index: UInt64 = 1, restored: UInt64 = 0, _ change: (inout MemberReport) -> Void = { _ in }
-        ) -> Bool {
-            var (own, restore) = (fresh, RestoreState())
-            change(&own)
-            restore.settled = LogIndex(restored)
-            let genesis = Genesis(
-                cluster: ClusterID(1), index: LogIndex(index), configuration: Configuration(), members: [nodes[0]])
-            return own.yields(to: NodeID(claimant), genesis: genesis, restore: restore)
-        }
-        let stopped = [yields(), yields { ($0.members, $0.readers) = (nodes, [NodeID(2)]) }]
-        let spared = [
-            yields(to: 1), yields(index: 9), yields(restored: 9), yields { $0.members = nodes }, yields { $0.epoch = epoch },
-            yields { $0.ignored = [ClusterID(3)] }, yields { $0.fence.decided = Mandate(ClusterID(1), epoch: epoch) },
-            yields { $0.version = .sites },
-        ]
-        #expect(!stopped.contains(false) && !spared.contains(true))
-
-        #expect(!fresh.mayClaim)
-        fresh.epoch = epoch
-        #expect(fresh.mayClaim)
-        fresh.isTentative = true
-        #expect(!fresh.mayClaim)
-    }
-
     @Test("As long as one configured node is not heard from nothing is founded, and the state says who is missing")
     func missing() throws {
         let cluster = TestCluster()

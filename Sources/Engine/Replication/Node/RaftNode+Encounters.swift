@@ -87,8 +87,9 @@ extension RaftNode {
                 var reader = BytesReader(answer ?? [])
                 guard (try? reader.readUInt8()) == Self.probeCode, let cluster = try? reader.readUInt64() else { return }
                 try? await loop.submit { [self] in meet(member.node, of: ClusterID(cluster)) }.get()
-                guard let incarnation = try? reader.readUInt64(), let own = await promoter.report(), own.mayClaim,
-                    let claimed = own.cluster, await promoter.isCurrent()
+                guard let incarnation = try? reader.readUInt64(), await promoter.isCurrent(),
+                    await promoter.onLoop({ $0.claims(member) }) == true, let own = await promoter.report(),
+                    let claimed = own.cluster
                 else { return }
                 var claim = [Self.probeCode]
                 for number in [claimed.rawValue, own.node.rawValue] { claim.appendLittleEndian(number) }
@@ -99,6 +100,10 @@ extension RaftNode {
     }
 
     // MARK: Claims
+
+    private func claims(_ member: Member) -> Bool {
+        memberReport().claims(member.identity, genesis: replica.local.genesis, restore: replica.local.restore)
+    }
 
     private func yields(to claimant: NodeID) -> Bool {
         configuration.tls != nil
