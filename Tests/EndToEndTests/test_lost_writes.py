@@ -1,6 +1,7 @@
 """Listing and fetching the writes that a promotion has given up (docs/operations/lost-writes.md)."""
 
 import base64
+import fcntl
 import hashlib
 import os
 
@@ -100,6 +101,23 @@ def test_lost_objects_can_be_read_before_and_after_the_rejoin(own_sites, own_clu
     skipped = save(old, tmp_path / "rest.snap", "--set-aside", shelf, "--skip-lost")
     assert "large-plain" in skipped and "large-secret" not in skipped
     assert not list(tmp_path.glob("none.*")) and not list(old.data.rglob("former-*"))
+
+
+def test_a_start_removes_the_links_of_an_export_unless_that_still_runs(own_sites):
+    cluster = own_sites({"east": 1}).start()
+    (node,) = cluster.nodes
+    node.stop()
+    copy, links = node.data / "metadata/kv/former-state", node.data / "metadata/mx/former-bodies"
+    for folder in (copy, links):
+        folder.mkdir()
+        (folder / "link").touch()
+    with (copy / "LOCK").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        cluster.wait_until_ready(nodes=[node.start()])
+        node.stop()
+    assert (copy / "link").exists() and (links / "link").exists()
+    cluster.wait_until_ready(nodes=[node.start()])
+    assert not copy.exists() and not links.exists()
 
 
 def test_the_list_names_each_version_and_value_since_two_rivals_parted(own_sites):

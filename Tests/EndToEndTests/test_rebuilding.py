@@ -16,6 +16,7 @@ from test_sites import (
     request,
     standing,
     succeeds,
+    wait_for_standing,
     wait_for_voters,
 )
 
@@ -76,6 +77,22 @@ def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_then_yield
     cluster.wait_until_ready(nodes=[first.start(), second.start()])
     expect_both_to_serve(first, survivor)
     assert request(first, "HEAD", "/stray").status == 200
+
+
+def test_a_reimaged_node_yields_to_a_cluster_that_has_switched_sites(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    east, west = cluster.nodes
+    eventually(lambda: rustfs_admin("site", "switch", "--to", "west", node=west))
+    wait_for_voters(cluster, [west])
+    put(west, "/production")
+    west.stop()
+    reimage([east])
+    cluster.wait_until_ready(nodes=[east.start()])
+    put(east, "/stray")
+    cluster.wait_until_ready(nodes=[west.start()])
+    wait_for_standing(east, SUPERSEDED)
+    wait_until(lambda: request(east, "PUT", "/stray/late").status == 503, 60, east.log)
+    put(west, "/production/late")
 
 
 def test_a_promoted_leftover_does_not_stop_a_restored_cluster(own_sites):

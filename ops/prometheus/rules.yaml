@@ -543,7 +543,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
           description: >-
-            Another cluster was chosen, and this node no longer serves. Move its clients, and rejoin or reinstate it.
+            Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
             See docs/operations/sites.md#superseded-nodes
 
       - alert: MetadataRivalCluster
@@ -553,5 +553,5 @@ groups:
         annotations:
           summary: "Two sites run as separate clusters"
           description: >-
-            Both clusters accept writes, and their data is diverging. Keep one, and rejoin or replace the nodes of the other.
+            Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
             See docs/operations/sites.md#if-both-sites-were-promoted

@@ -173,7 +173,7 @@ tests:
             exp_annotations:
               summary: Node a belongs to a superseded cluster
               description: >-
-                Another cluster was chosen, and this node no longer serves. Move its clients, and rejoin or reinstate it.
+                Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
                 See docs/operations/sites.md#superseded-nodes
       - {eval_time: 8m, alertname: MetadataNodeNotReady}
   - name: a learner that is down does not threaten the quorum, unless it had become a voter
@@ -234,5 +234,5 @@ tests:
             exp_annotations:
               summary: Two sites run as separate clusters
               description: >-
-                Both clusters accept writes, and their data is diverging. Keep one, and rejoin or replace the nodes of the other.
+                Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
                 See docs/operations/sites.md#if-both-sites-were-promoted

@@ -91,7 +91,7 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
     yield note("bad", `${counted(status.bodies.lost, "large body was", "large bodies were")} lost in a promotion`, h("p", "Their objects cannot be read until a node of the old site rejoins."), code("rustfs-admin site lost"), guide("lost-bodies"));
   }
   if (status?.rival_clusters) {
-    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and rejoin or replace the nodes of the other.`), guide("sites"));
+    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("sites"));
   }
   if (bodies_held) {
     yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("lose-a-disk"));
