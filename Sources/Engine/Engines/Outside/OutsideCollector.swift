@@ -51,12 +51,15 @@ package final class OutsideCollector: Sendable {
     private func run(_ store: OutsideSettings.Store) async {
         var next: (lineage: OutsideID, time: ContinuousClock.Instant)?
         var confirmedRound: UInt64?
+        var lastOwed: [OutsideClaim] = []
         while !Task.isCancelled {
             let state = try? engine.publication.view().outside
             let isUnlimited = confirmedHere.withLock { $0.remove(store.name) != nil }
             if isInCharge(), let lineage = state?.lineage, state?[store: store.name] != nil {
                 let confirmed = state?.lineages[store: store.name].confirmedRound
                 if exchange(&confirmedRound, with: confirmed) != confirmed || isUnlimited { next?.time = .now }
+                let owed = state?.lineages[store: store.name].owedClaims ?? []
+                if exchange(&lastOwed, with: owed) != owed, !owed.isEmpty { next?.time = .now }
                 // A new lineage gets its owner's claim at once.
                 if next.map({ $0.lineage != lineage || $0.time <= .now }) ?? true, engine.passedMilliseconds > 0 {
                     let hour = Duration.milliseconds(hourMilliseconds)
@@ -150,7 +153,10 @@ package final class OutsideCollector: Sendable {
     package func claims(in only: String? = nil) async throws(EngineError) -> [(store: String, claim: OutsideClaim)] {
         var claims: [(store: String, claim: OutsideClaim)] = []
         for store in settings.stores.map(\.name) where only == nil || store == only {
-            for claim in try await perform(LineageSurvey.all, in: store).flatMap(\.claims) { claims.append((store, claim)) }
+            let owed = try engine.publication.view().outside?.lineages[store: store].owedClaims ?? []
+            let found = try await perform(LineageSurvey.all, in: store).flatMap(\.claims)
+            let unwritten = owed.filter { claim in !found.contains { $0.keys == claim.keys } }
+            for claim in found + unwritten { claims.append((store, claim)) }
         }
         return claims
     }
@@ -191,12 +197,22 @@ package final class OutsideCollector: Sendable {
         }
         var (count, failures) = (0, [String]())
         for store in settings.stores.map(\.name) {
-            do throws(EngineError) { count += try await perform(OutsideClaim.drop(name), in: store) } catch {
+            do throws(EngineError) {
+                count += try await dropOwedClaims(named: name, in: store)
+                count += try await perform(OutsideClaim.drop(name), in: store)
+            } catch {
                 failures.append("the claim may remain in \(store), so repeat this once that store works: \(error.detail)")
             }
         }
         guard failures.isEmpty else { throw EngineError(.outsideStore, failures.joined(separator: "; ")) }
         return count > 0
+    }
+
+    private func dropOwedClaims(named name: String, in store: String) async throws(EngineError) -> Int {
+        guard let lineages = try engine.publication.view().outside?.lineages else { return 0 }
+        let owed = lineages[store: store].owedClaims.filter { $0.name == name }
+        for claim in owed { try await commit(claim.settlement(in: store, by: lineages.own)) }
+        return owed.count
     }
 
     /// Deletes the strays in the cluster's own lineage. The operator has confirmed that no clone needs them.

@@ -43,6 +43,7 @@ extension OtherLineage {
         var names = Set(claims.map(\.name))
         names.remove(OutsideClaim.name(ofCluster: own))
         if isAncestor { names.subtract(ownClaims.map(\.name)) }
+        names.formUnion(claims.filter(\.onlyPreventsAdoption).map(\.name))
         if names.isEmpty { return nil }
         let shown = names.sorted().prefix(10)
         let more = names.count > shown.count ? " and \(names.count - shown.count) more" : ""

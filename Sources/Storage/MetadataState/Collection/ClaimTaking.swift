@@ -62,8 +62,8 @@ extension OutsideClaim {
             // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage. Any other adopter
             // disregards the claims of its own descendants here, so those prove nothing.
             let isObeyed = survey.adopters.allSatisfy { heirs.contains($0) }
-            let vouchers = survey.claims.filter {
-                $0.isAccepted && $0.index == index && (isObeyed || heirs.contains($0.holder))
+            let vouchers = survey.claims.compactMap { $0.narrowed(to: index) }.filter {
+                $0.isAccepted && (isObeyed || heirs.contains($0.holder))
             }
             // A voucher must be seen after it was registered.
             let isVouchedFor = !Set(survey.voucherKeys + registered).isDisjoint(with: vouchers.map(\.voucherKey))

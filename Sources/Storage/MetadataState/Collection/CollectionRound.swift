@@ -24,7 +24,7 @@ package struct CollectionRound: Sendable {
         /// Set if the store shows only this earlier horizon. A claim beyond it can still be accepted.
         var shownHorizon: UInt64?
         let others: [OtherLineage]
-        /// In our own lineage.
+        /// In our own lineage, including those that are still owed.
         let claims: [OutsideClaim]
         /// The lineages in which this round may delete.
         var owned: Set<OutsideID>
@@ -81,7 +81,8 @@ package struct CollectionRound: Sendable {
                 let shown = survey.greatestRound.map { [ownerKey, $0.key(in: lineage)] }
                 return survey.claimsBeforeDeleting(containing: shown ?? []).then { claims in
                     let progress = Progress(
-                        horizon: record.horizon, shownHorizon: survey.horizon, others: record.others, claims: claims,
+                        horizon: record.horizon, shownHorizon: survey.horizon, others: record.others,
+                        claims: claims + owed(in: record),
                         owned: [lineage], isConfirmed: record.confirmedRound == record.roundCount, report: Report())
                     return ifPlausible(progress) { deleteReleased(after: nil, progress).then { .done($0.report) } }
                 }
@@ -159,7 +160,7 @@ package struct CollectionRound: Sendable {
                     survey.claimsBeforeDeleting(containing: [ownerKey, key.key(in: lineage)]).then { claims in
                         .done(
                             Progress(
-                                horizon: key.index, others: record.others, claims: claims, owned: [lineage],
+                                horizon: key.index, others: record.others, claims: claims + owed(in: record), owned: [lineage],
                                 isConfirmed: record.confirmedRound == round, report: report))
                     }
                 }
@@ -173,7 +174,9 @@ package struct CollectionRound: Sendable {
         // The previous key stays, so that a listing that runs meanwhile cannot miss both it and the new one.
         let previous = survey.greatestRound
         let superseded = survey.rounds.filter { $0 != previous }.map { $0.key(in: lineage) }
-        let adopted: OutsideSteps<Progress> = announce(horizon, survey, report).then { takeOverAdopted($0) }
+        let adopted: OutsideSteps<Progress> = announce(horizon, survey, report).then { progress in
+            putOwedClaims().then { _ in takeOverAdopted(progress) }
+        }
         let deleted: OutsideSteps<Report> = adopted.then { progress in
             ifPlausible(progress) { deleteReleased(after: nil, progress).then { tidyLineages($0) } }
         }

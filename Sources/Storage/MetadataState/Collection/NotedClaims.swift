@@ -43,7 +43,7 @@ extension CollectionRound {
         }
     }
 
-    private func note(_ claims: [OutsideClaim], exists: Bool) -> OutsideSteps<Void> {
+    func note(_ claims: [OutsideClaim], exists: Bool) -> OutsideSteps<Void> {
         .each(notesClaims ? claims[...] : [], from: ()) { _, claim in
             .write(.noteClaim(claim, store: store, exists: exists)) { _ in .done(()) }
         }

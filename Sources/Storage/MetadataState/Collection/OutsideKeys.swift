@@ -23,7 +23,15 @@ package struct OutsideClaim: Hashable, Sendable {
     package func holds(_ record: CopyRecord) -> Bool {
         // An inherited copy was born in another log, before every state of this lineage.
         let birth = record.copy.lineage == lineage ? record.copy.birth : 1
-        return record.isWhole && birth <= index && index < record.release
+        return record.isWhole && birth <= index && firstIndex < record.release
+    }
+
+    /// The claim on one of its states, or nil if it does not cover that state.
+    func narrowed(to state: UInt64) -> OutsideClaim? {
+        guard firstIndex <= state, state <= index else { return nil }
+        // Ranges can overlap and share a name, but each needs its own voucher key.
+        let name = state == index ? name : "\(name)-\(index.hexadecimal)"
+        return OutsideClaim(name: name, lineage: lineage, index: state, holder: holder, isAccepted: isAccepted)
     }
 
     static func prefix(of lineage: OutsideID) -> String { "\(lineage)/claims/" }

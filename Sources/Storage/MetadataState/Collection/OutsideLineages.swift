@@ -29,6 +29,7 @@ package struct OutsideLineages: FieldRecord {
                 self[store: name].adopt(other.id, finalRound: other.finalRound)
             }
             self[store: name].adopt(replaced.own, finalRound: isSoleOwner ? replaced[store: name].roundCount : nil)
+            self[store: name].inheritOwedClaims(of: replaced[store: name])
             // The nodes keep their buckets, so one that has a copy must not get to make the first stamp.
             guard var stamp = replaced[store: name].stamp else { continue }
             stamp.formerLineage = stamp.formerLineage ?? replaced.own
@@ -47,7 +48,8 @@ package struct OutsideLineages: FieldRecord {
     /// - Returns: false if the change is outdated. Nothing has changed then.
     package mutating func apply(_ change: LineageChange, at index: UInt64, milliseconds: UInt64, stores names: [String]) -> Bool
     {
-        guard change.lineage == own, change.other != own, names.contains(change.store) else { return false }
+        guard change.lineage == own, names.contains(change.store) else { return false }
+        guard change.other != own || change.kind == .settleClaim else { return false }
         var record = self[store: change.store]
         switch (change.kind, change.other) {
         case (.round, let token):
@@ -63,6 +65,7 @@ package struct OutsideLineages: FieldRecord {
         case (.stamp, let token):
             guard change.index == (record.stamp?.number ?? 0) &+ 1 else { return false }
             (record.stamp, record.isStampWanted) = (StoreStamp(number: change.index, token: token.low), false)
+        case (.settleClaim, let other): record.owedClaims.removeAll { $0.lineage == other && $0.index == change.index }
         case (.fork, let next):
             leave(for: next, at: change.index, stores: names)
             return true
@@ -88,6 +91,7 @@ package struct CollectionRecord: FieldRecord {
     private static let tokenCountMax = 8
     /// In the number of tokens: the fields of cluster version 14 follow them.
     private static let extendedFlag: UInt8 = 0x80
+    private static let owingFlag: UInt8 = 0x40
 
     package var store: String
     /// Oldest ancestor first. Only restores and `adopt` add to it.
@@ -101,6 +105,8 @@ package struct CollectionRecord: FieldRecord {
     package fileprivate(set) var stamp: StoreStamp?
     /// A node has started since that stamp was made.
     package fileprivate(set) var isStampWanted = false
+    /// Claims on behalf of other clusters that are not in the store yet.
+    package internal(set) var owedClaims: [OutsideClaim] = []
 
     init(store: String, others: [OtherLineage] = []) { (self.store, self.others) = (store, others) }
 
@@ -134,8 +140,10 @@ package struct CollectionRecord: FieldRecord {
         bytes.appendLittleEndian(horizon)
         bytes.appendLittleEndian(roundCount)
         let isExtended = confirmedRound > 0 || stamp != nil || isStampWanted
-        bytes.append(UInt8(tokens.count) | (isExtended ? Self.extendedFlag : 0))
+        let owing: UInt8 = owedClaims.isEmpty ? 0 : Self.owingFlag
+        bytes.append(UInt8(tokens.count) | (isExtended ? Self.extendedFlag : 0) | owing)
         for token in tokens { bytes.appendLittleEndian(token) }
+        if owing != 0 { bytes.appendList(owedClaims) }
         guard isExtended else { return }
         for number in [confirmedRound, stamp?.number ?? 0, stamp?.token ?? 0] { bytes.appendLittleEndian(number) }
         bytes.appendField(stamp?.formerLineage != nil)
@@ -149,7 +157,8 @@ package struct CollectionRecord: FieldRecord {
         horizon = try reader.readUInt64(bytes)
         roundCount = try reader.readUInt64(bytes)
         let count = try reader.readUInt8(bytes)
-        for _ in 0..<(count & ~Self.extendedFlag) { tokens.append(try reader.readUInt64(bytes)) }
+        for _ in 0..<(count & ~(Self.extendedFlag | Self.owingFlag)) { tokens.append(try reader.readUInt64(bytes)) }
+        if count & Self.owingFlag != 0 { owedClaims = try reader.readList(bytes) }
         guard count & Self.extendedFlag != 0 else { return }
         confirmedRound = try reader.readUInt64(bytes)
         var stored = try StoreStamp(number: reader.readUInt64(bytes), token: reader.readUInt64(bytes))
@@ -217,6 +226,8 @@ package struct LineageChange: FieldRecord {
         case askForStamp = 6
         /// Logs the stamp with the number `index`. The low half of `other` is its token.
         case stamp = 7
+        /// The claim on `index` in lineage `other` is no longer owed.
+        case settleClaim = 8
 
         var neededVersion: ClusterVersion { rawValue > Self.fork.rawValue ? .lastGoodCopy : .outsideStores }
     }

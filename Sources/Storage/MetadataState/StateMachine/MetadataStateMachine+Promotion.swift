@@ -18,6 +18,7 @@ extension MetadataStateMachine {
         in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         let (forkIndex, stores) = (appliedIndex, outside?.stores.map(\.name) ?? [])
+        if first != nil { outside?.lineages.claimForOwner(stores: stores) }
         outside?.lineages.leave(for: lineage, at: forkIndex, stores: stores)
 
         var writer = DigestingTransaction(transaction, digest: digest)
@@ -57,6 +58,13 @@ extension MetadataStateMachine {
         var state = coordination ?? CoordinationState()
         state.lastRevision = max(state.lastRevision, floor, CoordinationState.takeoverRevision(above: 0, at: milliseconds))
         coordination = state
+    }
+
+    /// Keeps the outside copies that the losers of a decision may name.
+    package mutating func claimForAbandoned(effects: inout ApplyEffects) {
+        let (index, stores) = (appliedIndex, outside?.stores.map(\.name) ?? [])
+        outside?.lineages.claimForAbandoned(upTo: index, stores: stores)
+        effects.outside = outside
     }
 
     @inline(never)
