@@ -18,3 +18,10 @@ extension CollectionRound {
         }
     }
 }
+
+extension OutsideClaim {
+    /// Logs that the claim is no longer owed.
+    package func settlement(in store: String, by own: OutsideID) -> OutsideChange {
+        .lineage(LineageChange(.settleClaim, lineage, index: index, store: store, lineage: own))
+    }
+}

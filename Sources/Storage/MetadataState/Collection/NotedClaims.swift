@@ -56,19 +56,3 @@ extension [OutsideClaim] {
         return filter { !keys.contains($0.askedKey) }
     }
 }
-
-/// A note does not say whether the claim is accepted.
-extension OutsideClaim: FieldRecord {
-    package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(name)
-        lineage.append(to: &bytes)
-        bytes.appendLittleEndian(index)
-        holder.append(to: &bytes)
-    }
-
-    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
-        try self.init(
-            name: reader.readText(bytes), lineage: OutsideID(&reader, bytes), index: reader.readUInt64(bytes),
-            holder: OutsideID(&reader, bytes))
-    }
-}

@@ -18,11 +18,6 @@ extension OutsideClaim {
     }
 
     var onlyPreventsAdoption: Bool { firstIndex > index }
-
-    /// Logs that the claim is no longer owed.
-    package func settlement(in store: String, by own: OutsideID) -> OutsideChange {
-        .lineage(LineageChange(.settleClaim, lineage, index: index, store: store, lineage: own))
-    }
 }
 
 extension OutsideLineages {
