@@ -3,9 +3,9 @@ import Raft
 import ReplicaCore
 import Testing
 
-private let east = ClusterID(77)
-private let west = ClusterID(88)
-private let north = ClusterID(99)
+private let east = ClusterID(77 << 57)
+private let west = ClusterID(88 << 57)
+private let north = ClusterID(99 << 57)
 
 private func epoch(_ time: UInt64) -> Epoch { time == 0 ? .zero : Epoch(above: .zero, at: time, random: 1) }
 private func member(_ number: UInt64) -> Member { Member(NodeIdentity(NodeID(number), Incarnation(number + 100))) }
@@ -36,6 +36,14 @@ extension MemberReport {
         var next = self
         next.stance = try stance.reinstated(in: cluster ?? east, abandoning: other, at: 1, random: 1)
         return next
+    }
+
+    fileprivate func promoted(to successor: ClusterID, at time: UInt64) -> MemberReport {
+        let made = Succession(
+            predecessor: cluster ?? east, successor: successor, fork: end, committed: .zero, founder: node, survivors: [])
+        var next = self
+        (next.cluster, next.successions, next.fence) = (successor, [made], founding(made, among: [], at: time).fence)
+        return next.committed
     }
 
     fileprivate var committed: MemberReport {
@@ -90,7 +98,7 @@ struct FencingTests {
     @Test("A founder with a slow clock outranks what any survivor knows")
     func founding() {
         let made = promoted.successions[0]
-        let stance = node(3, of: east).founding(made, among: [node(2, of: east, since: 500)], at: 1, random: 1)
+        let stance = node(3, of: east).founding(made, among: [node(2, of: east, since: 500)], at: 1)
         #expect(stance.fence.rank(of: west) > epoch(500) && stance.fence.served?.cluster == east)
     }
 
@@ -125,5 +133,74 @@ struct FencingTests {
         let mandate = Mandate(west, epoch: epoch(100))
         #expect(Mandate(key: mandate.key) == mandate)
         for key in ["", "88", "1-2/88", "1-2-3/x", "1-2-3/88/9", "\(UInt64.max)-2-3/88"] { #expect(Mandate(key: key) == nil) }
+    }
+}
+
+@Suite("Abandoning a cluster whose founder's clock was ahead")
+struct RetakingTests {
+    private let ahead = node(3, of: east).promoted(to: west, at: 9000)
+    /// It has never heard from `ahead`.
+    private let back: MemberReport
+
+    init() throws { back = try node(1, of: east).reinstated(abandoning: west).committed }
+
+    private func expectWin(of winner: MemberReport, over loser: MemberReport) {
+        let informed = winner.hearing(loser).committed
+        #expect(informed.isRunning && !loser.hearing(informed).isRunning)
+    }
+
+    /// The target after the node has rejoined it.
+    private func joined(_ target: MemberReport, by rejoiner: Rejoiner) -> MemberReport {
+        var next = target
+        if case .follow(_, let raised?) = rejoiner.decide(joining: target, at: 2, random: 2) { next.epoch = raised }
+        #expect(next.epoch > target.epoch)
+        return next
+    }
+
+    @Test("The decision is retaken once, after a call or a read of a store")
+    func retakes() {
+        expectWin(of: back, over: ahead)
+        let retaken = back.hearing(ahead)
+        #expect(retaken.rank.revision > ahead.epoch.revision && retaken.hearing(ahead) == retaken)
+        #expect(back.reaction(hearing: [News(Fence(served: ahead.news.fence.served))], start: 1) == retaken.stance)
+        #expect(!back.hearing(node(2, of: east).promoted(to: north, at: 9000)).isRunning)
+    }
+
+    @Test("It holds on peers that have only heard of it")
+    func peers() {
+        expectWin(of: node(2, of: east).hearing(back), over: ahead)
+        let stopped = node(2, of: east).hearing(ahead)
+        #expect(!stopped.isRunning && stopped.hearing(back.hearing(stopped)).isRunning)
+    }
+
+    @Test("A promotion of the reinstated nodes beats the abandoned cluster, and the nodes that it left behind")
+    func promotion() {
+        let next = back.promoted(to: north, at: 1)
+        expectWin(of: next, over: ahead)
+        expectWin(of: next, over: back.hearing(ahead).committed)
+        #expect(!back.hearing(next).hearing(ahead).hearing().isRunning)
+    }
+
+    @Test("A later decision for the abandoned cluster wins")
+    func reversal() throws {
+        let rejoined = joined(ahead, by: Rejoiner(cluster: east, epoch: back.epoch))
+        for chosen in [rejoined, try ahead.reinstated(abandoning: east).committed] {
+            expectWin(of: chosen, over: back)
+            expectWin(of: chosen, over: back.hearing(ahead).committed)
+        }
+    }
+
+    @Test("A rejoin that only lifts revisions is no such decision")
+    func liftedRevisions() {
+        let lifted = joined(ahead, by: Rejoiner(cluster: east, epoch: .zero, lastRevision: 1 << 50))
+        expectWin(of: back, over: lifted)
+        expectWin(of: node(2, of: east).hearing(back.hearing(ahead)), over: lifted)
+    }
+
+    @Test("Two clusters that list each other as abandoned do not keep outbidding each other")
+    func mutual() {
+        var other = ahead
+        other.ignored = [north]
+        expectWin(of: back.promoted(to: north, at: 1), over: other)
     }
 }

@@ -58,7 +58,7 @@ package struct News: Hashable, Sendable {
 package struct Stance: Hashable, Sendable {
     package var standing: Standing
     package var fence: Fence
-    /// The clusters that `reinstate` has given up. They decide only where an epoch is missing.
+    /// The clusters that `reinstate` has given up. They decide where an epoch is missing, and against those clusters' foundings.
     package var ignored: [ClusterID]
 
     package init(_ standing: Standing = .ordinary, fence: Fence = Fence(), ignored: [ClusterID] = []) {

@@ -74,14 +74,13 @@ extension MemberReport {
         return own.reaction(toSuccessionsIn: offers, start: start)
     }
 
-    /// The founder's decision. Its epoch is above all that the survivors know.
+    /// The founder's decision. Its epoch is above all that the survivors know, and the cluster's id marks it as a founding.
     package func founding(
-        _ succession: Succession, among others: [MemberReport], lastRevision: UInt64 = 0, at milliseconds: UInt64,
-        random: UInt64
+        _ succession: Succession, among others: [MemberReport], lastRevision: UInt64 = 0, at milliseconds: UInt64
     ) -> Stance {
         let known = ([self] + others).map { max($0.epoch, $0.fence.highest) }.max() ?? .zero
         var (decided, next) = (succession, knowing(others.map(\.news)).stance)
-        decided.epoch = Epoch(above: known, lastRevision: lastRevision, at: milliseconds, random: random)
+        decided.epoch = Epoch(above: known, lastRevision: lastRevision, at: milliseconds, random: decided.successor.rawValue)
         next.standing = .founding(decided)
         next.fence.decided = Mandate(decided.successor, epoch: decided.epoch)
         return next
@@ -118,6 +117,11 @@ extension MemberReport {
     func knowing(_ heard: [News]) -> MemberReport {
         var next = self
         for item in [news] + heard { next.fence.merge(item.fence, in: cluster) }
+        // A superseded node may have lost to a later decision, which the higher epoch has displaced from its fence.
+        if case .superseded = standing { return next }
+        if let cluster, let rival = next.outranking, let epoch = next.rank.retaken(above: rival, abandoned: ignored) {
+            next.fence.decided = Mandate(cluster, epoch: epoch)
+        }
         return next
     }
 

@@ -17,6 +17,8 @@ package struct Rejoiner: Hashable, Sendable {
     /// The clusters from which its own was promoted.
     package var ancestors: [ClusterID]
     package var isTentative: Bool
+    /// The clusters that it or its own cluster has given up.
+    package var abandoned: [ClusterID] = []
     private var known: Fence
 
     package init(
@@ -89,9 +91,13 @@ package struct Rejoiner: Hashable, Sendable {
             above: max(rival, current, known.highest, target.fence.highest), lastRevision: max(givenOut, current.revision),
             at: clock, random: random)
         if rival > current { return next }
+        // The nodes that stay behind would retake their decision, and stop the target.
+        if let kept = target.cluster, rank.retaken(above: Mandate(kept, epoch: current), abandoned: abandoned) != nil {
+            return next
+        }
         guard current > .zero, givenOut > current.revision else { return nil }
         // Only the revisions are behind, so the target keeps its rank.
-        next.milliseconds = current.milliseconds
+        (next.milliseconds, next.random) = (current.milliseconds, current.random)
         return next > current ? next : nil
     }
 }

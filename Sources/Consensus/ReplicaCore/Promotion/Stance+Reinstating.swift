@@ -18,7 +18,8 @@ extension Stance {
         }
         guard let other else { return next }
         next.ignored = Array((ignored.filter { $0 != other } + [other]).suffix(Topology.predecessorCountMax))
-        next.fence.decided = Mandate(cluster, epoch: Epoch(above: fence.highest, at: milliseconds, random: random))
+        next.fence.decided = Mandate(
+            cluster, epoch: Epoch(above: fence.highest, abandoning: other, at: milliseconds, random: random))
         return next
     }
 }

@@ -46,6 +46,7 @@ package struct FormerMember: Sendable {
     /// What the node knows of its cluster. If its state cannot be read, the fence still has the epoch.
     package func rejoiner() -> Rejoiner {
         var rejoiner = Rejoiner(cluster: cluster, epoch: .zero, fence: contents.fence)
+        rejoiner.abandoned = contents.ignored
         if case .following(let departure) = contents.standing, departure.end != nil {
             // It may never have got its founder's state.
             (rejoiner.ancestors, rejoiner.isTentative) = ([departure.succession.predecessor], true)
@@ -53,6 +54,7 @@ package struct FormerMember: Sendable {
         _ = try? withWholeState { state in
             let topology = state.machine.topology
             (rejoiner.epoch, rejoiner.ancestors) = (topology.epoch, topology.predecessors.map(\.cluster))
+            rejoiner.abandoned += topology.abandoned
             rejoiner.isTentative = topology.isTentative(state.genesis)
             rejoiner.lastRevision = try MetadataReader(state.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
         }

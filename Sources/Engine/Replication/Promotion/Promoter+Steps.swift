@@ -78,8 +78,7 @@ extension Promoter {
                 try MetadataReader($0.applier.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
             }
             let next = own.founding(
-                succession, among: others, lastRevision: revision, at: LocalEngineConfiguration.systemClock(),
-                random: .random(in: 0 ... .max))
+                succession, among: others, lastRevision: revision, at: LocalEngineConfiguration.systemClock())
             try await record(next.fence)
             try await record(next.standing)
         case (.recall, .following(let departure)) where departure.end != nil && !own.hasState:

@@ -3,6 +3,9 @@ import ReplicaCore
 
 /// What has really happened on the way to a state. No node knows it, and the properties of single steps are judged by it.
 struct DecisionHistory: Hashable {
+    /// Among the overruled decisions: a founding that is known only by its cluster's id, which says nothing of what it overruled.
+    static func bit(naming cluster: ClusterID) -> UInt32 { 1 << (16 + cluster.decision) }
+
     /// For each decision, one bit for each earlier one that its nodes knew, directly or not. Decision 0 is the first cluster.
     private var overruled: [UInt32] = [0]
     private var wereClocksRight = true
@@ -16,7 +19,8 @@ struct DecisionHistory: Hashable {
     mutating func record(_ move: SearchedMove, after before: [SearchedNode], mayClocksFail: Bool) -> DisasterViolation? {
         var violation = move.effects.violation
         if let known = move.effects.overruled {
-            overruled.append(overruled.indices.reduce(0) { known >> $1 & 1 == 1 ? $0 | 1 << $1 | overruled[$1] : $0 })
+            overruled.append(
+                overruled.indices.reduce(known & ~0xffff) { known >> $1 & 1 == 1 ? $0 | 1 << $1 | overruled[$1] : $0 })
             writes.append(nil)
             if move.clock != .right { wereClocksRight = false }
         }
@@ -47,7 +51,8 @@ struct DecisionHistory: Hashable {
             return DisasterViolation(.choice, "node \(node.id) is stopped by decision \(decision), which has never served")
         }
         // Only their clocks can order two decisions that know nothing of each other.
-        guard decision < node.choice, wereClocksRight || overruled[node.choice] >> decision & 1 == 1 else { return nil }
+        let bits = 1 << decision | (decision == winner.decision ? Self.bit(naming: winner) : 0)
+        guard decision < node.choice, wereClocksRight || overruled[node.choice] & bits != 0 else { return nil }
         return DisasterViolation(.choice, "decision \(node.choice) chose node \(node.id), and decision \(decision) stops it")
     }
 

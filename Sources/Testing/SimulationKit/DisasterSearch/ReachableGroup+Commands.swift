@@ -62,8 +62,7 @@ extension ReachableGroup {
         let made = Succession(
             predecessor: cluster, successor: ClusterID(decision: number), fork: own.end, committed: own.applied,
             founder: own.node, survivors: pledge)
-        let stance = own.founding(
-            made, among: survey(pledge, by: own.node), at: clock.milliseconds(at: number), random: UInt64(randomFor: number))
+        let stance = own.founding(made, among: survey(pledge, by: own.node), at: clock.milliseconds(at: number))
         (decision, effects.overruled) = (nil, pledge.reduce(0) { $0 | (self[$1.node]?.knownDecisions ?? 0) })
         if promotion.keepsAcknowledgedWrites { effects.complete[cluster] = self[own.node]?.disk.state?.writes }
         change(own.node) { ($0.stance.standing, $0.stance.fence) = (stance.standing, stance.fence) }
@@ -83,7 +82,8 @@ extension ReachableGroup {
             else { return false }
             change(node.id) { ($0.stance, $0.choice) = (stance, number) }
         }
-        (decision, effects.overruled) = (nil, chosen.reduce(.max) { $0 & $1.knownDecisions })
+        let known = chosen.map { $0.knownDecisions | DecisionHistory.bit(naming: $0.supersededBy ?? other) }
+        (decision, effects.overruled) = (nil, known.reduce(.max, &))
         return true
     }
 

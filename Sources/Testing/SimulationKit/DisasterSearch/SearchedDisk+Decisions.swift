@@ -61,6 +61,7 @@ extension SearchedNode {
 
     var rejoiner: Rejoiner {
         var rejoiner = Rejoiner(cluster: cluster, epoch: .zero, fence: disk.stance.fence)
+        rejoiner.abandoned = report.ignored
         if let state = disk.state {
             (rejoiner.epoch, rejoiner.lastRevision) = (state.topology.epoch, state.topology.epoch.revision)
             (rejoiner.ancestors, rejoiner.isTentative) = (state.topology.predecessors.map(\.cluster), state.isTentative)

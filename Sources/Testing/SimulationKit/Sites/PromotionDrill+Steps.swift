@@ -34,7 +34,7 @@ extension PromotionDrill {
             let (node, home) = machine(id)
             let next = own.founding(
                 succession, among: survey(pledge, from: id), lastRevision: (try? node.reader.coordination())?.lastRevision ?? 0,
-                at: node.clock.wallMilliseconds(at: home.now), random: random.next())
+                at: node.clock.wallMilliseconds(at: home.now))
             try adopt(next, on: id)
         case (.recall, .following(let departure)) where !own.hasState:
             try record(.returning(departure, survivors: pledge), on: id)
