@@ -3,7 +3,7 @@ import ReplicaCore
 
 /// What has really happened on the way to a state. No node knows it, and the properties of single steps are judged by it.
 struct DecisionHistory: Hashable {
-    /// Among the overruled decisions: a founding that is known only by its cluster's id, which says nothing of what it overruled.
+    /// Among the overruled decisions: a founding that is known only by its cluster's id, which is not passed on.
     static func bit(naming cluster: ClusterID) -> UInt32 { 1 << (16 + cluster.decision) }
 
     /// For each decision, one bit for each earlier one that its nodes knew, directly or not. Decision 0 is the first cluster.
@@ -20,7 +20,7 @@ struct DecisionHistory: Hashable {
         var violation = move.effects.violation
         if let known = move.effects.overruled {
             overruled.append(
-                overruled.indices.reduce(known & ~0xffff) { known >> $1 & 1 == 1 ? $0 | 1 << $1 | overruled[$1] : $0 })
+                overruled.indices.reduce(known & ~0xffff) { known >> $1 & 1 == 1 ? $0 | 1 << $1 | overruled[$1] & 0xffff : $0 })
             writes.append(nil)
             if move.clock != .right { wereClocksRight = false }
         }
@@ -51,8 +51,9 @@ struct DecisionHistory: Hashable {
             return DisasterViolation(.choice, "node \(node.id) is stopped by decision \(decision), which has never served")
         }
         // Only their clocks can order two decisions that know nothing of each other.
-        let bits = 1 << decision | (decision == winner.decision ? Self.bit(naming: winner) : 0)
-        guard decision < node.choice, wereClocksRight || overruled[node.choice] & bits != 0 else { return nil }
+        let wasNamed = overruled[node.choice] & Self.bit(naming: winner) != 0 || node.report.ignored.contains(winner)
+        let wasKnown = overruled[node.choice] >> decision & 1 == 1 || wasNamed && decision == winner.decision
+        guard decision < node.choice, wereClocksRight || wasKnown else { return nil }
         return DisasterViolation(.choice, "decision \(node.choice) chose node \(node.id), and decision \(decision) stops it")
     }
 
