@@ -30,16 +30,7 @@ package struct DisasterSearch {
     }
 
     /// The number of each machine's node, and in the last lane that of the history.
-    private struct State: Hashable {
-        private var lanes = SIMD8<UInt32>()
-
-        subscript(lane: Int) -> UInt32 {
-            get { lanes[lane] }
-            set { lanes[lane] = newValue }
-        }
-
-        func hash(into hasher: inout Hasher) { hasher.combine(lanes.indices.reduce(0) { $0 &* 1_000_003 &+ Int(lanes[$1]) }) }
-    }
+    private typealias State = SearchedNumbers
 
     private static let lastLane = 7
     /// A few gigabytes. Beyond that, the moves of groups are forgotten and computed again.
@@ -69,6 +60,7 @@ package struct DisasterSearch {
             configuration: Configuration(voters: Array(ids.prefix(bound.voterCount)), learners: ids.suffix(bound.learnerCount)),
             members: ids.map { Member(NodeIdentity($0, Incarnation($0.rawValue))) })
         var first = State()
+        first[Self.lastLane] = 0
         for member in genesis.members {
             let state = SearchedState(genesis, topology: Topology(), writes: 0)
             let disk = SearchedDisk(identity: member.identity, cluster: genesis.cluster, state: state)
@@ -109,6 +101,7 @@ package struct DisasterSearch {
         let ((state, _, faultsLeft), history, nodes) = (queue[place], history(at: place), nodes(at: place))
         let founded = history.nextDecision > bound.decisionCount ? 0 : history.founded.reduce(0) { $0 | 1 << $1.decision }
         if groups.count > Self.groupCountMax { groups = [:] }
+        if table.outcomes.count > Self.groupCountMax { table.outcomes = [:] }
         for mask in masks {
             var key = state
             for machine in machines where mask >> machine & 1 == 0 { key[machine] = .max }

@@ -74,7 +74,11 @@ extension ReachableGroup {
         if node.isFrozen {
             next.thaw(node)
         } else if node.supersededBy != nil, node.cluster != leader.cluster {
-            if let reason = next.rejoin(node, to: leader), node.supersededBy == leader.cluster {
+            let step = Step.rejoin(node.id, leader: leader.id, decision: number)
+            let reason = next.remembering(step, among: { $0 === node || $0.cluster == leader.cluster }) {
+                $0.rejoin(node, to: leader)
+            }
+            if let reason, node.supersededBy == leader.cluster {
                 return DisasterViolation(.advice, "node \(node.id) advises a rejoin that is refused: \(reason)")
             }
         } else {
@@ -105,7 +109,10 @@ extension ReachableGroup {
                 let named = advised ?? fellows.filter { node.report.members.contains($0.member) }.map(\.id)
                 let survivors = named.filter { group[$0]?.answers == true }
                 let wasAdvised = advised.take() != nil
-                switch group.promote(survivors, through: id) {
+                let refusal = group.remembering(.promote(survivors, caller: id, decision: number), among: \.answers) {
+                    $0.promote(survivors, through: id)
+                }
+                switch refusal {
                 case .otherSurvivors(let ids)? where !wasAdvised: advised = ids
                 case .superseded(let winner)?: guard group.reinstate(fellows, abandoning: winner) else { return false }
                 case .abandoned(id)?: for other in node.report.members where other.node != id { group.stop(other.node) }

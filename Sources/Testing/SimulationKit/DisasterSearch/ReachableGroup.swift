@@ -36,7 +36,7 @@ struct ReachableGroup {
     func isSame(as other: [SearchedNode]) -> Bool { nodes.elementsEqual(other, by: ===) }
 
     mutating func put(_ node: SearchedNode) {
-        if let place = nodes.firstIndex(where: { $0.machine == node.machine }) { nodes[place] = node }
+        if let place = nodes.firstIndex(where: { $0.machine == node.machine }), nodes[place] !== node { nodes[place] = node }
     }
 
     mutating func stop(_ id: NodeID) { nodes.removeAll { $0.id == id } }
@@ -53,9 +53,12 @@ struct ReachableGroup {
 
     /// The voter with the newest log, if the group has a quorum.
     func leader(of cluster: ClusterID) -> SearchedNode? {
-        let running = nodes.lazy.filter { $0.cluster == cluster && $0.isRunning }
-        guard let newest = running.filter(\.isVoter).max(by: { $0.report.end < $1.report.end }) else { return nil }
-        return newest.disk.state?.configuration.isQuorum(holders: running.map(\.id)) == true ? newest : nil
+        var newest: SearchedNode?
+        for node in nodes where node.cluster == cluster && node.isRunning && node.isVoter {
+            if newest.map({ $0.report.end < node.report.end }) ?? true { newest = node }
+        }
+        var running: [NodeID] { nodes.compactMap { $0.cluster == cluster && $0.isRunning ? $0.id : nil } }
+        return newest?.configuration?.isQuorum(holders: running) == true ? newest : nil
     }
 
     /// The leaders of the clusters that take writes.
@@ -107,8 +110,16 @@ struct ReachableGroup {
 
     // MARK: What nodes do by themselves
 
+    mutating func start(_ id: NodeID) {
+        remembering(.start, among: { $0.id == id }) { $0.change(id) { $0.finishMove() } }
+    }
+
     /// The next thing that a leader does: it replicates, commits a member's decision, or gives a survivor its vote.
     mutating func lead(_ cluster: ClusterID) {
+        remembering(.lead, among: { $0.cluster == cluster && $0.isRunning }) { $0.takeLeadersStep(in: cluster) }
+    }
+
+    private mutating func takeLeadersStep(in cluster: ClusterID) {
         let before = nodes
         guard commit(in: cluster), isSame(as: before), let leader = leader(of: cluster), !leader.report.isTentative
         else { return }
@@ -147,7 +158,7 @@ struct ReachableGroup {
             }
         }
         var result = (node: node, isCertain: false)
-        if let stance = node.disk.reaction(hearing: [other.report.news]), isCalling(areHeard: false) {
+        if let stance = node.disk.reaction(hearing: [other.news]), isCalling(areHeard: false) {
             var disk = node.disk
             disk.stance = stance
             let areHeard = node.cluster == other.cluster && node.isRunning && other.isRunning
@@ -176,7 +187,7 @@ struct ReachableGroup {
         var before: [SearchedNode]
         repeat {
             before = nodes
-            for node in nodes where node.isMoving { change(node.id) { $0.finishMove() } }
+            for node in nodes where node.isMoving { start(node.id) }
             for place in nodes.indices {
                 for other in nodes.indices where other != place {
                     let heard = hearing(nodes[place], from: nodes[other])

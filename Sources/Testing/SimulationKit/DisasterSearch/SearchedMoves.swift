@@ -41,7 +41,7 @@ final class SearchedMoves {
     private func addReactions() {
         if let common { add("cluster \(common.letter) replicates among \(names)") { $0.lead(common) } }
         if nodes.count == 1, let node = nodes.first, node.isMoving {
-            add("node \(node.id) starts") { $0.change(node.id) { $0.finishMove() } }
+            add("node \(node.id) starts") { $0.start(node.id) }
             if case .founding(let made) = node.standing, made.hasLapsed(at: .max) {
                 add("node \(node.id) starts much later") {
                     $0.change(node.id) { $0.stance.standing = .frozen(survivors: made.survivors, end: made.fork) }
@@ -53,7 +53,7 @@ final class SearchedMoves {
             add("node \(node.id) hears from node \(other.id)") { $0.put($0.hearing(node, from: other).node) }
             guard node.report.hasState, let served = other.disk.stance.fence.served else { continue }
             add("node \(node.id) reads what node \(other.id) has left in an outside store") {
-                $0.hear([News(Fence(served: served))], on: node.id)
+                $0.remembering(.read(served), among: { $0 === node }) { $0.hear([News(Fence(served: served))], on: node.id) }
             }
         }
     }

@@ -26,7 +26,9 @@ struct SearchedState: Hashable {
         for list in [members, genesis.members, topology.returnable] {
             hasher.combine(list.reduce(0) { $0 << 8 | $1.node.rawValue })
         }
-        hasher.combine(topology.predecessors.last?.forkIndex)
+        for predecessor in topology.predecessors {
+            hasher.combine(predecessor.members.reduce(predecessor.forkIndex.rawValue) { $0 &* 31 &+ $1.node.rawValue })
+        }
     }
 
     var isTentative: Bool { topology.isTentative(genesis) }
@@ -70,6 +72,8 @@ final class SearchedNode: CustomStringConvertible {
     let isRunning, isMoving, isFrozen, isVoter: Bool
     let supersededBy: ClusterID?
     let pendingEpoch: Epoch?
+    let configuration: Configuration?
+    private(set) lazy var news = report.news
     /// What it learns from the node with each number; see `ReachableGroup.hearing`.
     var hearings: [UInt32: (number: UInt32, isCertain: Bool)] = [:]
 
@@ -78,7 +82,8 @@ final class SearchedNode: CustomStringConvertible {
         let reason = disk.stance.standing.stopReason(in: disk.cluster)
         (isRunning, isMoving, isFrozen) = (reason == nil, reason == .reopening, reason == .frozen)
         supersededBy = if case .superseded(let winner)? = reason { winner } else { nil }
-        (isVoter, pendingEpoch) = (disk.state?.configuration.hasVoter(disk.identity.node) == true, report.pendingEpoch)
+        configuration = disk.state?.configuration
+        (isVoter, pendingEpoch) = (configuration?.hasVoter(disk.identity.node) == true, report.pendingEpoch)
     }
 
     var id: NodeID { disk.identity.node }
@@ -110,13 +115,28 @@ final class SearchedNode: CustomStringConvertible {
     }
 }
 
+/// The number of each machine's node, or `.max` if it is absent.
+struct SearchedNumbers: Hashable {
+    private var lanes = SIMD8<UInt32>(repeating: .max)
+
+    subscript(lane: Int) -> UInt32 {
+        get { lanes[lane] }
+        set { lanes[lane] = newValue }
+    }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(lanes.indices.reduce(0) { $0 &* 1_000_003 &+ Int(lanes[$1]) }) }
+}
+
 /// The distinct disks that the search has seen.
 final class SearchedNodes {
+    var outcomes: [ReachableGroup.Occasion: ReachableGroup.Outcome] = [:]
     private(set) var all: [SearchedNode] = []
-    private var known: [SearchedDisk: SearchedNode] = [:]
+    /// By the disk's hash, because a dictionary would copy and compare a whole disk at each probe.
+    private var known: [Int: [(disk: SearchedDisk, node: SearchedNode)]] = [:]
 
     func node(_ disk: SearchedDisk) -> SearchedNode {
-        if let node = known[disk] { return node }
+        let hash = disk.hashValue
+        if let found = known[hash]?.first(where: { $0.disk == disk }) { return found.node }
         var settled = disk
         if disk.choice <= disk.view?.choice ?? 0 { settled.choice = 0 }
         switch disk.stance.standing {
@@ -128,7 +148,7 @@ final class SearchedNodes {
         if let stance = disk.reaction(hearing: []) { settled.stance = stance }
         let node = settled == disk ? SearchedNode(disk, number: UInt32(all.count)) : node(settled)
         if node.number == all.count { all.append(node) }
-        known[disk] = node
+        known[hash, default: []].append((disk, node))
         return node
     }
 }
