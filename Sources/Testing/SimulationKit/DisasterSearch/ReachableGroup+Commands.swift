@@ -139,8 +139,8 @@ extension ReachableGroup {
 }
 
 extension SearchedNode {
-    /// One bit for each decision that it knows to have served.
+    /// One bit for each decision that it knows to have served. The higher bits of its writes stand for no decision.
     fileprivate var knownDecisions: UInt32 {
-        (disk.view?.writes ?? 0) | 1 << (disk.stance.fence.served?.epoch.decision ?? supersededBy?.decision ?? 0)
+        (disk.view?.writes ?? 0) & 0xffff | 1 << (disk.stance.fence.served?.epoch.decision ?? supersededBy?.decision ?? 0)
     }
 }
