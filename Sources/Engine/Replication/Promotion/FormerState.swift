@@ -51,7 +51,7 @@ struct FormerState {
     /// the folder's lock. A failure must not keep the node from starting.
     static func removeLeftovers(_ node: RaftNodeConfiguration, bodiesPath: String) {
         let (copy, bodies) = ("\(node.statePaths.keyValue)/\(folderName)", "\(bodiesPath)/\(ObjectDataStore.formerBodiesName)")
-        guard [copy, bodies].contains(where: { (try? node.fileSystem.exists($0)) == true }),
+        guard [copy, bodies].contains(where: { (try? node.fileSystem.status($0)) != nil }),
             let folder = try? Folder(copy, node.fileSystem)
         else { return }
         try? node.fileSystem.removeAll(bodies)
