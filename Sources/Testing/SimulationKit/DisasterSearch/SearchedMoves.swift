@@ -38,6 +38,11 @@ final class SearchedMoves {
         nodes.allSatisfy { $0.isRunning && $0.cluster == nodes[0].cluster } ? nodes[0].cluster : nil
     }
 
+    /// One bit for each node of the group that matches.
+    private func places(where matches: (SearchedNode) -> Bool) -> Int {
+        nodes.indices.reduce(0) { matches(nodes[$1]) ? $0 | 1 << $1 : $0 }
+    }
+
     private func addReactions() {
         if let common { add("cluster \(common.letter) replicates among \(names)") { $0.lead(common) } }
         if nodes.count == 1, let node = nodes.first, node.isMoving {
@@ -61,12 +66,15 @@ final class SearchedMoves {
     private func addPromotions() {
         // A node that does not answer might as well be outside the group.
         guard nodes.allSatisfy(\.answers) else { return }
-        // Without a decision, the command can only continue a promotion.
-        guard group.decision != nil || nodes.contains(where: { $0.isMoving || !$0.report.hasState || $0.report.isTentative })
-        else { return }
-        for mask in 1..<1 << nodes.count {
-            let survivors = nodes.indices.filter { mask >> $0 & 1 == 1 }.map { nodes[$0].id }
-            for caller in survivors {
+        // Without a decision, the command can only continue a promotion. Starts and replication are steps of their own.
+        let needed = places { group.decision != nil || $0.isRunning && (!$0.report.hasState || $0.report.isTentative) }
+        guard needed != 0 else { return }
+        // A caller refuses survivors that are not its members.
+        let members = nodes.map { caller in places { caller.report.members.contains($0.member) } }
+        for mask in 1..<1 << nodes.count where mask & needed != 0 {
+            let chosen = nodes.indices.filter { mask >> $0 & 1 == 1 }
+            let survivors = chosen.map { nodes[$0].id }
+            for (place, caller) in zip(chosen, survivors) where mask & ~members[place] == 0 {
                 add("site promote --survivors \(survivors.listed) on node \(caller), which reaches \(names)") {
                     $0.promote(survivors, through: caller)
                 }
