@@ -3,6 +3,7 @@
 import shutil
 import time
 
+from support.clock import Clock, build_library
 from support.cluster import ENVIRONMENT, wait_until
 from test_monitoring import page, value
 from test_sites import (
@@ -62,6 +63,23 @@ def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_s
     assert f"Epoch: {epoch}" in cluster.run("site", "status", node=new)
     assert f"Superseded by epoch: {epoch}" in cluster.run("site", "status", node=old)
     assert round(value(page(new), "rustfs_metadata_epoch_timestamp_seconds") * 1000) == int(epoch.split("-")[0])
+
+
+def test_an_abandoned_cluster_loses_although_its_clock_was_ahead(own_sites, tmp_path):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    old, new = cluster.nodes
+    fill(cluster)
+    old.kill()
+    new.kill()
+    clock = Clock(build_library(tmp_path), tmp_path / "clock")
+    clock.set_error(86_400)
+    new.environment = clock.environment
+    promote_when_possible(new.start(), "2")
+    succeeds(reinstate(old, wait_until(new.status, 60, new.log)["cluster_id"]))
+    old.start()
+    wait_for_standing(new, SUPERSEDED)
+    cluster.wait_until_ready(nodes=[old])
+    put(old, "/docs/after")
 
 
 def test_without_epochs_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_sites, monkeypatch):
