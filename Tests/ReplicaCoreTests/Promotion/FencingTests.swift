@@ -167,8 +167,11 @@ struct RetakingTests {
     }
 
     @Test("It holds on peers that have only heard of it")
-    func peers() {
-        expectWin(of: node(2, of: east).hearing(back), over: ahead)
+    func peers() throws {
+        expectWin(of: node(2, of: east).hearing(try node(1, of: east).reinstated(abandoning: west)), over: ahead)
+        // Its fence holds only one served mandate, so it depends on a member of the quorum that has committed the epoch.
+        let lagging = node(2, of: east).hearing(back).hearing(ahead)
+        #expect(lagging.hearing(back.hearing(lagging)).isRunning)
         let stopped = node(2, of: east).hearing(ahead)
         #expect(!stopped.isRunning && stopped.hearing(back.hearing(stopped)).isRunning)
     }
