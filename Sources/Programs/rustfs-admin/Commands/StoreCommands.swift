@@ -191,7 +191,7 @@ struct StoreCommands: ParsableCommand {
 
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
             try Console.confirm(
-                "Drop the claim \(name)? The backup or cluster that made it will lose the bodies that nothing else needs.",
+                "Drop the claim \(name)? The backup or cluster that it protects will lose the bodies that nothing else needs.",
                 isGiven: yes)
             try await command(
                 client, .POST, "/claims/drop", body: AdminJSON.encode(["name": name]),
