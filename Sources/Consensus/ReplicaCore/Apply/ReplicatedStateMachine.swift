@@ -518,7 +518,7 @@ package struct ReplicatedStateMachine {
             let current = configuration.members
             next.apply(update, members: cluster?.members.filter { current.hasSorted($0.node) } ?? [])
             if next.epoch != topology.epoch { metadata.liftRevisions(to: next.epoch.revision, at: update.time) }
-            // An epoch that only lifts the revisions keeps its time, and gives up no cluster.
+            // An epoch that keeps the time is no new decision, so it gives up no further cluster.
             if next.epoch.milliseconds > topology.epoch.milliseconds { metadata.claimForAbandoned(effects: &report.effects) }
         }
         next.keep(membersOf: configuration)
