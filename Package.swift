@@ -124,8 +124,10 @@ let package = Package(
         module(
             "Sources/Interfaces/AdminAPI",
             [
-                "Addresses", "AdminDocuments", "Fairness", "HTTP1Server", "IAM", "MetadataState", "Raft", "ReplicaCore",
-                "Replication", "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+                "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
+                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Raft",
+                "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations", "Telemetry", "TextFormats",
+                "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),

@@ -264,7 +264,8 @@ struct OutsideBodyTests {
         do {
             if engine.bucketAtHand(EngineBed.bucket.name) == nil {
                 try await engine.makeBucket()
-                try await engine.outside.place(EngineBed.bucket, in: "far", move: false)
+                _ = try await engine.outside.verifiedStore("far")
+                _ = try await engine.write(OutsideChange.place(bucket: EngineBed.bucket.name, .store("far"), move: false))
             }
             try await body(engine)
         } catch { Issue.record(error) }

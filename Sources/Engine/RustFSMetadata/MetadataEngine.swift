@@ -96,4 +96,5 @@ extension MetadataEngine {
     public func close() async { await core.close() }
 
     var engine: any EngineCore.Engine { core.engine }
+    var administrator: Administrator { Administrator(core.coordinator) }
 }

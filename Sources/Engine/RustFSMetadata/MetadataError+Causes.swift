@@ -1,4 +1,5 @@
 import Backup
+import Engines
 import FileAccess
 import MetadataState
 import PeerTransport
@@ -40,6 +41,20 @@ extension MetadataError {
         let isRevision = error.detail == "x-rustfs-if-revision"
         self.init(code, isRevision ? "the object does not have that revision" : error.detail, stepIndex: stepIndex)
         currentRevision = error.revision
+    }
+
+    init(_ error: AdministrationError) {
+        switch error {
+        case .engine(let cause), .stateUnconfirmed(let cause): self.init(cause)
+        case .noSuchStore(let name, _): self.init(.invalidArgument, "the configuration has no outside store '\(name)'")
+        case .storeFailedCheck(let name, let step):
+            self.init(.unavailable, "the outside store \(name) fails its check: \(step.name): \(step.detail)")
+        case .malformedLineage: self.init(.invalidArgument, "a lineage is 32 hexadecimal digits")
+        case .noState: self.init(.unavailable, "this node has not received its cluster's metadata yet")
+        // No call of the library leads to these.
+        case .moveToSamePlace, .noSuchLease, .censusRunning, .clockDiffers, .futureMoment:
+            self.init(.invalidArgument, "\(error)")
+        }
     }
 
     /// Of an engine that was not opened.
@@ -159,4 +174,9 @@ extension MetadataError {
 /// Has an engine do something, and says its errors in the library's words.
 func answering<Value>(_ body: () async throws(EngineError) -> Value) async throws(MetadataError) -> Value {
     do throws(EngineError) { return try await body() } catch { throw MetadataError(error) }
+}
+
+/// Does the same for a command of the `Administrator`.
+func administering<Value>(_ body: () async throws(AdministrationError) -> Value) async throws(MetadataError) -> Value {
+    do throws(AdministrationError) { return try await body() } catch { throw MetadataError(error) }
 }

@@ -72,11 +72,8 @@ struct AdminCall: Sendable {
     let clusterIfAny: (any ClusterAdministration)?
     let snapshotsIfAny: (any SnapshotAdministration)?
     let accessIfAny: (any AccessAdministration)?
-    let changesIfAny: (any ChangeFeed)?
     let bucketsIfAny: (any BucketAdministration)?
-    let controlsIfAny: (any ControlAdministration)?
-    let encryptionIfAny: (any EncryptionAdministration)?
-    let promotionIfAny: (any PromotionAdministration)?
+    let nodeIfAny: AdministeredNode?
     let tenants: @Sendable () async -> TenantListDocument
     let caller: AdminCaller?
     /// The text in the place of `{id}`.
@@ -115,10 +112,10 @@ struct AdminCall: Sendable {
         }
     }
 
-    var controls: any ControlAdministration {
+    var node: AdministeredNode {
         get throws(AdminError) {
-            guard let controlsIfAny else { throw AdminError(.notFound, "NotFound", "This server does not manage buckets.") }
-            return controlsIfAny
+            guard let nodeIfAny else { throw AdminError(.notFound, "NotFound", "This server does not manage buckets.") }
+            return nodeIfAny
         }
     }
 

@@ -78,8 +78,8 @@ extension AdminService {
             throw .malformed("This request must not have a body.")
         }
         return AdminCall(
-            clusterIfAny: cluster, snapshotsIfAny: snapshots, accessIfAny: access, changesIfAny: changes,
-            bucketsIfAny: buckets, controlsIfAny: controls, encryptionIfAny: encryption, promotionIfAny: promotion,
+            clusterIfAny: cluster, snapshotsIfAny: snapshots, accessIfAny: access,
+            bucketsIfAny: buckets, nodeIfAny: node,
             tenants: { await tenantList() }, caller: caller, pathID: id, query: query, body: body)
     }
 

@@ -22,12 +22,9 @@ package struct AdminService: HTTPRequestHandler {
     let cluster: (any ClusterAdministration)?
     let snapshots: (any SnapshotAdministration)?
     let access: (any AccessAdministration)?
-    let changes: (any ChangeFeed)?
     let buckets: (any BucketAdministration)?
-    let controls: (any ControlAdministration)?
-    let encryption: (any EncryptionAdministration)?
+    package let node: AdministeredNode?
     let tenants: @Sendable () -> [TenantDocument]
-    let promotion: (any PromotionAdministration)?
     let credentials: AdminCredentials
     let audit: AdminAudit
 
@@ -44,25 +41,20 @@ package struct AdminService: HTTPRequestHandler {
     ///   - readiness: asked at each `GET /health/ready`; it suspends, never blocks.
     ///   - eventualReadiness: asked instead with `?reads=eventual`; nil: it is the same.
     ///   - livenessFault: why a supervisor should restart the node; nil: it should not.
-    ///   - cluster: nil on a node that is no cluster's.
-    ///   - snapshots: nil where none can be written.
+    ///   - node: nil in tests that have no engine.
+    ///   - cluster: stands in for the node's cluster in tests.
+    ///   - snapshots: stands in for its backups and restores.
     ///   - access: nil where there are no users.
-    ///   - changes: nil where there is no change feed.
-    ///   - buckets: nil where there are none.
-    ///   - controls: nil where there are no buckets.
-    ///   - encryption: nil where there are no keys.
+    ///   - buckets: stands in for its rewinds.
     ///   - tenants: those that this node has seen, without their weights.
-    ///   - promotion: nil on a node that is no cluster's.
     ///   - logger: of the audit.
     package init(
         version: String, metrics: PrometheusMetricsFactory, readiness: @escaping @Sendable () async -> Readiness,
         eventualReadiness: (@Sendable () async -> Readiness)? = nil,
-        livenessFault: @escaping @Sendable () async -> String? = { nil },
+        livenessFault: @escaping @Sendable () async -> String? = { nil }, node: AdministeredNode? = nil,
         cluster: (any ClusterAdministration)? = nil, snapshots: (any SnapshotAdministration)? = nil,
-        access: (any AccessAdministration)? = nil, changes: (any ChangeFeed)? = nil,
-        buckets: (any BucketAdministration)? = nil, controls: (any ControlAdministration)? = nil,
-        encryption: (any EncryptionAdministration)? = nil, tenants: @escaping @Sendable () -> [TenantDocument] = { [] },
-        promotion: (any PromotionAdministration)? = nil, credentials: AdminCredentials = .none, logger: Logger
+        access: (any AccessAdministration)? = nil, buckets: (any BucketAdministration)? = nil,
+        tenants: @escaping @Sendable () -> [TenantDocument] = { [] }, credentials: AdminCredentials = .none, logger: Logger
     ) {
         self.version = version
         self.metrics = metrics
@@ -70,15 +62,12 @@ package struct AdminService: HTTPRequestHandler {
         self.eventualReadiness = eventualReadiness ?? readiness
         self.livenessFault = livenessFault
         failures = FailureLog(logger)
-        self.cluster = cluster
-        self.snapshots = snapshots
+        self.cluster = cluster ?? node?.replicated
+        self.snapshots = snapshots ?? node.map { SnapshotRequests(node: $0) }
         self.access = access
-        self.changes = changes
-        self.buckets = buckets
-        self.controls = controls
-        self.encryption = encryption
+        self.buckets = buckets ?? node
+        self.node = node
         self.tenants = tenants
-        self.promotion = promotion
         self.credentials = credentials
         audit = AdminAudit(logger)
     }
@@ -109,7 +98,7 @@ package struct AdminService: HTTPRequestHandler {
             return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
             guard let cluster else { return error(AdminError.notInCluster, request) }
-            let summary = await controls?.summary()
+            let summary = await node?.summary()
             var status = await cluster.clusterStatus()
             (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
             (status.coordination, status.outside) = (summary?.coordination, summary?.outside)

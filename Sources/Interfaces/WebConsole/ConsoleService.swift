@@ -125,19 +125,19 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             } catch { throw AdminError(error) }
         case (.GET, "api/lifecycle"):
             try await authorize(.administerCluster, request)
-            guard let controls = settings.controls else { throw .noSuchPage }
-            return .respond(HTTPResponse(json: try await controls.lifecycle()))
+            guard let node = admin.node else { throw .noSuchPage }
+            return .respond(HTTPResponse(json: try await node.lifecycle()))
         case (.GET, "api/stores"):
             // The page polls this, which through `api/admin` would fill the audit trail.
             try await authorize(.administerCluster, request)
-            guard let controls = settings.controls else { throw .noSuchPage }
-            return .respond(HTTPResponse(json: try await controls.stores()))
+            guard let node = admin.node else { throw .noSuchPage }
+            return .respond(HTTPResponse(json: try await node.stores()))
         case (.GET, "api/tenants"):
             try await authorize(.administerCluster, request)
             return .respond(HTTPResponse(json: await admin.tenantList()))
         case (.GET, "api/overview"):
             let viewer = try await authorize(.viewCluster, request)
-            var summary = await settings.controls?.summary()
+            var summary = await admin.node?.summary()
             // They may belong to other accounts, and the page does not show them.
             summary?.outside?.moves.buckets = []
             let mayAdminister = allows(.administerCluster, to: viewer, in: request)

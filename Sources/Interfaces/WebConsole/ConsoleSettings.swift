@@ -1,4 +1,3 @@
-package import AdminAPI
 package import OpenID
 
 /// What the console must know of its node.
@@ -19,8 +18,6 @@ package struct ConsoleSettings: Sendable {
     package var reservedByteCount = 0
     /// Orphaned bodies that wait for an operator's decision.
     package var heldBodyCount: @Sendable () -> Int = { 0 }
-    /// For pages that poll. Through the administration interface, they would fill the audit trail.
-    package var controls: (any ControlAdministration)?
 
     package init(s3URL: @escaping @Sendable () -> String, freeByteCount: @escaping @Sendable () async -> UInt64?) {
         (self.s3URL, self.freeByteCount) = (s3URL, freeByteCount)

@@ -29,8 +29,6 @@ protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
     var tenantWeights: [String: Int] { get }
     /// Nil while it takes writes, or only waits for others.
     func fault() async -> EngineStop?
-    /// What the administration interface asks; nil where there is no cluster.
-    var administration: (any ClusterAdministration)? { get }
     /// Restores snapshots; nil where there is no cluster.
     var restoring: SnapshotRestorer? { get }
     /// Whether this node does what one node does for all.

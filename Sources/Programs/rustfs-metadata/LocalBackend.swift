@@ -18,8 +18,6 @@ extension LocalEngine: ServedEngine {
 
     var tenantWeights: [String: Int] { [:] }
 
-    var administration: (any ClusterAdministration)? { nil }
-
     var restoring: SnapshotRestorer? { nil }
 
     var isInCharge: Bool { true }

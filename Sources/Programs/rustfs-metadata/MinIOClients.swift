@@ -2,6 +2,7 @@ import AdminAPI
 import AdminDocuments
 import Engines
 import Notifications
+import Replication
 import S3API
 import Telemetry
 
@@ -23,7 +24,7 @@ extension EventListeners {
 extension ServedEngine {
     /// Whether a majority of the voters is healthy without this node. A single node never is dispensable.
     func isDispensable() async -> Bool {
-        guard let status = await administration?.clusterStatus() else { return false }
+        guard let status = await (self as? ReplicatedEngine)?.clusterStatus() else { return false }
         let voters = status.nodes.filter(\.isVoter)
         return voters.count { $0.id != status.nodeId && $0.status == "healthy" } > voters.count / 2
     }

@@ -20,8 +20,6 @@ extension ReplicatedEngine: ServedEngine {
 
     var tenantWeights: [String: Int] { node.topology.tenantWeights.mapValues { Int($0) } }
 
-    var administration: (any ClusterAdministration)? { self }
-
     var restoring: SnapshotRestorer? { restorer }
 
     var isInCharge: Bool { node.isLeader }

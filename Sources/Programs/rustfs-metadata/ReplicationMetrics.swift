@@ -1,3 +1,4 @@
+import AdminAPI
 import BodyReplication
 import MetadataState
 import ReplicaCore

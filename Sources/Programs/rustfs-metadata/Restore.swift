@@ -1,3 +1,4 @@
+import AdminAPI
 import AdminDocuments
 import ArgumentParser
 import Backup

@@ -337,21 +337,17 @@ extension Node {
         _ history: RequestHistory,
         _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
     ) throws -> (admin: HTTPServer, console: HTTPServer?) {
-        let controls = ControlRequests(backend, configuration, budget: budget)
-        server.metrics.registerCollector { await controls.samples() }
+        let node = AdministeredNode(
+            configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
+            keys: backend.keys, budget: budget)
+        server.metrics.registerCollector { await node.samples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
                 version: Version.ofBuild, metrics: server.metrics,
                 readiness: { await status.readiness(of: backend.engine) },
                 eventualReadiness: { await status.readiness(of: backend.engine, forEventualReads: true) },
                 livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
-                cluster: backend.engine.administration,
-                snapshots: SnapshotRequests(exporter: backend.exporter, engine: backend.engine), access: access,
-                changes: ChangeRequests(engine: backend.engine),
-                buckets: RewindRequests(engine: backend.engine, keys: backend.keys),
-                controls: controls, encryption: EncryptionRequests(engine: backend.engine, keys: backend.keys),
-                tenants: { TenantDocument.all(backend.gate.figures) },
-                promotion: backend.engine.administration as? any PromotionAdministration,
+                node: node, access: access, tenants: { TenantDocument.all(backend.gate.figures) },
                 credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
         }
         func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) throws -> HTTPServer {
@@ -362,7 +358,6 @@ extension Node {
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
         settings.heldBodyCount = { backend.engine.bodies.heldCount }
-        settings.controls = controls
         let console = ConsoleService(
             settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,
             admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)

@@ -20,6 +20,8 @@ package enum StoredFeature: Sendable {
     case partLists
     /// Leases that name their user.
     case userLeases
+    /// Changes of single limits of a quota, and conditional changes of a bucket's place.
+    case amendments
 
     package var neededVersion: ClusterVersion {
         switch self {
@@ -33,6 +35,7 @@ package enum StoredFeature: Sendable {
         case .allowances: .tenants
         case .partLists: .tenants
         case .userLeases: .tenants
+        case .amendments: .tenants
         }
     }
 }

@@ -144,6 +144,18 @@ import Testing
         }
     }
 
+    @Test("Amendments have the documented type and data, and need cluster version 14")
+    func amendments() {
+        let quota = SetQuota(.account, "a", quota: Quota(objectCountMax: 5, metadataByteCountMax: 6), keeping: .bytes)
+        let place = OutsideChange.amendPlace(bucket: "b", .store("a"), move: true, from: nil, expected: .local)
+        for (change, fields) in [(quota.change, "53 1 'a 0 1 8:5 1 8:6 1"), (place.change, "45 16 'b 1 1 'a 1 0 1 0")] {
+            let operation = MetadataOperation(opID: 1, timestamp: 2, change: change)
+            let typeAndData = [operation.encoded[1]] + Array(operation.encoded.dropFirst(MetadataOperation.headerByteCount))
+            #expect(typeAndData == Self.bytes(fields))
+            #expect(operation.payload.neededVersion == ClusterVersion(14))
+        }
+    }
+
     @Test("Only these operations need cluster version 10, alone or among others")
     func neededVersions() {
         for change in OperationCodecTests.changes {

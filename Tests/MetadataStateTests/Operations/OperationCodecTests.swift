@@ -111,6 +111,8 @@ import Testing
         .outside(.renew(OutsideFormatTests.copy)),
         .recoverBodies([BodyID(origin: 1, sequence: 2)]),
         SetQuota(.account, "a", quota: Quota(metadataByteCountMax: 5)).change,
+        SetQuota(.bucket, "b", quota: Quota(metadataByteCountMax: 5), keeping: .bytes).change,
+        .outside(.amendPlace(bucket: "b", .store("a"), move: true, from: nil, expected: .local)),
         CountMetadata(quotaKey: [1], epoch: 2, inherited: 3).change,
         FenceRequest(attempt: RequestAttempt(IdempotencyToken(high: 1, low: 2, parameters: 3), number: 4, account: "a")).change,
         .tidyParts(.run([PartTask.ID(.releaseList, UploadID(position: CommitPosition(index: 3, offset: 4)))])),

@@ -164,7 +164,7 @@ import Testing
 
         switch type {
         case .batchOps, .transaction, .completeMultipartUpload, .abortMultipartUpload, .deleteBucket, .expireObjects, .setQuota,
-            .setQuotaWithAllowance, .revokeLease, .keepLeases, .tidyParts:
+            .setQuotaWithAllowance, .amendQuota, .revokeLease, .keepLeases, .tidyParts:
             return nil
         case .putObject, .putProtectedObject:
             return Sample.put(

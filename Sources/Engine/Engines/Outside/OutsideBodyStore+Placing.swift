@@ -2,29 +2,6 @@ package import BodyIdentity
 package import MetadataState
 
 extension OutsideBodyStore {
-    /// Sets where a bucket's new bodies go, or the default for a nil bucket.
-    ///
-    /// - Parameters:
-    ///   - name: a store, `local`, or for a bucket `default`.
-    ///   - move: moves the bucket's existing bodies there too.
-    ///   - source: limits the move to the bodies that are in this place or queued to it.
-    package func place(
-        _ bucket: BucketReference?, in name: String, move: Bool, from source: BodyPlace? = nil
-    ) async throws(EngineError) {
-        let engine = try engine()
-        let choices = settings.stores.map(\.name) + (bucket == nil ? ["local"] : ["local", "default"])
-        guard choices.contains(name) else {
-            throw EngineError(.invalidArgument, "the place must be one of \(choices.joined(separator: ", "))")
-        }
-        guard bucket != nil || !move else { throw EngineError(.invalidArgument, "bodies are moved one bucket at a time") }
-        if let bucket { _ = try await engine.getBucket(bucket, read: .linearizable) }
-        guard try await engine.hasOutsideStores() else { throw .olderMembers }
-        let place: BodyPlace? = name == "default" ? nil : name == "local" ? .local : .store(name)
-        if let store = place?.store { _ = try await verifiedStore(store, afresh: true) }
-        let change = bucket.map { OutsideChange.place(bucket: $0.name, place, move: move, from: source) }
-        _ = try await engine.write(change ?? OutsideChange.placeDefault(place ?? .local))
-    }
-
     func makeWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
         guard let name = try await storeName(for: body) else { return try await local.makeWriter() }
         let byteCountMax = body.byteCount.map { CipherLayout.storedSize(of: min($0, StoredBody.lengthMax)) }

@@ -43,7 +43,7 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
     private let prefix: [UInt8]
     let moment: Moment
     /// The state that is compared with the past, so that all pages compare the same one.
-    private let start: UInt64
+    package let start: UInt64
     private let checkKey: KeyCheck
     private let clock = ContinuousClock()
 

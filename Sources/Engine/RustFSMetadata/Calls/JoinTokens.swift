@@ -56,7 +56,7 @@ extension ReplicatedMetadataEngine {
     }
 
     /// Stops a token from admitting more nodes.
-    public func revokeJoinToken(id: String) async throws(MetadataError) { try await change(.revokeToken(id: id)) }
+    public func revokeJoinToken(id: String) async throws(MetadataError) { try await change(.revokeToken(id: id.lowercased())) }
 
     /// Admits the node that sent the request, if its token allows that. Repeating a request gives the same id.
     ///
@@ -64,7 +64,8 @@ extension ReplicatedMetadataEngine {
     public func admit(_ request: ClusterConfiguration.Invitation.Request) async throws(MetadataError)
         -> ClusterConfiguration.Invitation.Answer
     {
-        guard let secret = JoinSecret(parsing: request.token ?? ""), let incarnation = UInt64(request.incarnation, radix: 16)
+        guard let secret = JoinSecret(parsing: request.token ?? ""), let incarnation = UInt64(request.incarnation, radix: 16),
+            request.clusterId.map({ UInt64($0) != nil }) ?? true
         else {
             throw MetadataError(.invalidArgument, "the request to join is malformed")
         }

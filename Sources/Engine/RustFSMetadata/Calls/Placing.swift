@@ -1,5 +1,4 @@
 import Engines
-import KeyValueStore
 import MetadataState
 
 /// Where bodies larger than 128 KiB are kept. See <doc:OutsideStores>.
@@ -10,6 +9,8 @@ public enum StoragePlace: Sendable, Hashable {
     case store(String)
 
     init(_ place: BodyPlace) { self = place.store.map { .store($0) } ?? .local }
+
+    var stored: BodyPlace { if case .store(let name) = self { .store(name) } else { .local } }
 }
 
 /// The state of the outside stores, and of the bodies that are moving.
@@ -41,7 +42,10 @@ public struct OutsideStatus: Sendable, Hashable {
 }
 
 extension MetadataEngine {
-    /// Sets where a bucket's new large bodies go. A store must pass ``checkStore(_:)`` when it is first used.
+    /// Sets where a bucket's new large bodies go. A store must pass ``checkStore(_:)`` first, which can take seconds.
+    ///
+    /// Setting the place that the bucket already has skips that check and leaves a running move alone, unless `movingBodies`
+    /// starts a new one. So a program can set its places at every start.
     ///
     /// - Parameters:
     ///   - place: The place, or `nil` to follow the default.
@@ -51,35 +55,29 @@ extension MetadataEngine {
     /// - Throws: ``MetadataError/Code/noSuchBucket``, ``MetadataError/Code/invalidArgument`` if the store is not configured, or
     ///   ``MetadataError/Code/unavailable`` if it cannot be used.
     public func setPlace(_ place: StoragePlace?, of bucket: String, movingBodies: Bool = false) async throws(MetadataError) {
-        let name = try await checkedName(of: place)
-        try await answering { () async throws(EngineError) in
-            try await engine.outside.place(BucketReference(bucket), in: name, move: movingBodies)
-        }
+        let command = PlaceCommand(bucket: bucket, place: place?.stored, move: movingBodies)
+        _ = try await administering { () async throws(AdministrationError) in try await administrator.setPlace(command) }
     }
 
     /// Sets where new large bodies go in the buckets that have no place of their own. Existing bodies stay where they are.
     public func setDefaultPlace(_ place: StoragePlace) async throws(MetadataError) {
-        let name = try await checkedName(of: place)
-        try await answering { () async throws(EngineError) in try await engine.outside.place(nil, in: name, move: false) }
+        let command = PlaceCommand(bucket: nil, place: place.stored)
+        _ = try await administering { () async throws(AdministrationError) in try await administrator.setPlace(command) }
     }
 
     /// Returns the bucket's own place, or `nil` if it follows ``OutsideStatus/defaultPlace``.
     ///
     /// - Throws: ``MetadataError/Code/noSuchBucket``.
     public func getPlace(of bucket: String) async throws(MetadataError) -> StoragePlace? {
-        _ = try await getBucket(bucket)
-        let place = try await answering { () async throws(EngineError) -> BodyPlace? in
-            try await engine.scan(.eventual) { reader throws(MetadataReadError) -> BodyPlace? in
-                guard let record = try reader.bucket(named: bucket) else { return nil }
-                return try reader.metadata.placement(of: record)?.place
-            }
+        let place = try await administering { () async throws(AdministrationError) in
+            try await administrator.ownPlace(of: bucket)
         }
         return place.map { StoragePlace($0) }
     }
 
     /// Returns the state of the outside stores, without making a request to any of them.
     public func getOutsideStatus() async throws(MetadataError) -> OutsideStatus {
-        let state = try await outsideState()
+        let state = try await answering { () async throws(EngineError) in try await engine.view(.linearizable).outside }
         let stores = engine.outside.figures.stores.map { store in
             let record = state?[store: store.name]
             return OutsideStatus.Store(
@@ -93,16 +91,5 @@ extension MetadataEngine {
             stores: stores, defaultPlace: StoragePlace(state?.defaultPlace ?? .local),
             isMoving: queuedCount > 0 || (state?.jobCount ?? 0) > 0, queuedMoveCount: queuedCount,
             moveProblem: core.coordinator.mover.figures.problem)
-    }
-
-    private func outsideState() async throws(MetadataError) -> OutsideState? {
-        try await answering { () async throws(EngineError) in try await engine.view(.linearizable).outside }
-    }
-
-    private func checkedName(of place: StoragePlace?) async throws(MetadataError) -> String {
-        guard case .store(let name)? = place else { return place == nil ? "default" : "local" }
-        guard try await outsideState()?[store: name] == nil else { return name }
-        guard let failure = try await checkStore(name).first(where: { $0.outcome == .failed }) else { return name }
-        throw MetadataError(.unavailable, "the outside store \(name) fails its check: \(failure.name): \(failure.detail)")
     }
 }

@@ -51,8 +51,7 @@ extension MetadataEngine {
     /// - Throws: ``MetadataError/Code/busy`` while another snapshot is being written, ``MetadataError/Code/noSpace``, or
     ///   ``MetadataError/Code/invalidArgument`` if the path is unsuitable.
     public func createSnapshot(at path: String, withBodies: Bool = true) async throws(MetadataError) -> Snapshot {
-        // A node that lags does not have the last writes yet that others have acknowledged.
-        _ = try await answering { () async throws(EngineError) in try await engine.index(of: .linearizable) }
+        try await administering { () async throws(AdministrationError) in try await administrator.awaitStateForBackup() }
         do throws(BackupError) {
             return Snapshot(
                 try await core.exporter.create(BackupRequest(path: AbsolutePath.of(path), withData: withBodies)))
@@ -64,7 +63,7 @@ extension MetadataEngine {
     /// - Returns: Whether the claim existed.
     @discardableResult
     public func dropClaim(_ name: String) async throws(MetadataError) -> Bool {
-        try await answering { () async throws(EngineError) in try await core.coordinator.collector.dropClaim(name) }
+        try await administering { () async throws(AdministrationError) in try await administrator.dropClaim(name) }
     }
 }
 

@@ -47,18 +47,16 @@ extension MetadataEngine {
     ///
     /// - Throws: ``MetadataError/Code/invalidArgument`` if the store is not configured. A store's faults are in the result.
     public func checkStore(_ name: String) async throws(MetadataError) -> [StoreCheckStep] {
-        _ = try client(ofStore: name)
-        var check = try await answering { () async throws(EngineError) in try await engine.outside.check(name) }
-        if check.hasPassed, let problem = await engine.outside.probe(name) {
-            check.findings.append(.init("marker", .failed, problem))
+        let check = try await administering { () async throws(AdministrationError) in try await administrator.check(store: name)
         }
-        return check.findings.map { StoreCheckStep($0) }
+        return check.findings.filter { $0.name != "marker" || $0.outcome == .failed }.map { StoreCheckStep($0) }
     }
 
     /// Compares an outside store's listing with the metadata, and reads a sample of its segments. It deletes nothing.
     public func scrubStore(_ name: String) async throws(MetadataError) -> StoreScrubReport {
-        _ = try client(ofStore: name)
-        let report = try await answering { () async throws(EngineError) in try await core.coordinator.scrub.scrub(name) }
+        let report = try await administering { () async throws(AdministrationError) in
+            try await administrator.scrub(store: name)
+        }
         return StoreScrubReport(
             missingCount: report.missingCount, damagedCount: report.damagedCount, strayCount: report.strayCount,
             findings: report.findings.map { finding in
@@ -77,26 +75,16 @@ extension MetadataEngine {
     ///
     /// - Throws: ``MetadataError/Code/preconditionFailed`` while another engine or a snapshot has a claim on the lineage.
     public func adoptLineage(_ lineage: String) async throws(MetadataError) {
-        guard let id = OutsideID(lineage) else { throw MetadataError(.invalidArgument, "a lineage is 32 hexadecimal digits") }
-        try await answering { () async throws(EngineError) in try await core.coordinator.collector.adopt(id) }
+        try await administering { () async throws(AdministrationError) in try await administrator.adopt(lineage: lineage) }
     }
 
     /// Lets the next round of deletion remove more than half of an outside store's bodies, which the engine otherwise refuses.
     public func confirmDeletion(inStore name: String) async throws(MetadataError) {
-        _ = try client(ofStore: name)
-        try await answering { () async throws(EngineError) in try await core.coordinator.collector.confirmDeletion(in: name) }
+        try await administering { () async throws(AdministrationError) in try await administrator.confirmDeletion(store: name) }
     }
 
     /// Goes on with an outdated copy of an outside store's bucket, after the original was lost. Scrub it to learn what it lacks.
     public func confirmBucket(ofStore name: String) async throws(MetadataError) {
-        _ = try client(ofStore: name)
-        try await answering { () async throws(EngineError) in try await engine.outside.confirmBucket(of: name) }
-    }
-
-    private func client(ofStore name: String) throws(MetadataError) -> any OutsideStore {
-        guard let store = engine.outside.settings.stores.first(where: { $0.name == name }) else {
-            throw MetadataError(.invalidArgument, "the configuration has no outside store '\(name)'")
-        }
-        return store.client
+        try await administering { () async throws(AdministrationError) in try await administrator.confirmBucket(store: name) }
     }
 }

@@ -170,20 +170,3 @@ extension BucketDocumentKind {
         }
     }
 }
-
-extension ChangeRecord.Kind {
-    /// What operators see.
-    package var name: String {
-        switch self {
-        case .objectCreated: "object-created"
-        case .objectDeleted: "object-deleted"
-        case .deleteMarkerCreated: "delete-marker-created"
-        case .tagsChanged: "tags-changed"
-        case .accessControlListChanged: "acl-changed"
-        case .metadataChanged: "metadata-changed"
-        case .bucketCreated: "bucket-created"
-        case .bucketDeleted: "bucket-deleted"
-        case .bucketChanged: "bucket-changed"
-        }
-    }
-}

@@ -38,7 +38,7 @@ extension AdminCall {
     /// A weight for a mistyped name would go unnoticed until the next overload.
     fileprivate func require(_ tenant: TenantDocument) async throws(AdminError) {
         guard tenant.kind != "bucket" else {
-            _ = try await controls.bucket(tenant.name)
+            _ = try await node.bucket(tenant.name)
             return
         }
         let (access, entity) = (try self.access, tenant.kind == "user" ? "User" : "Role")

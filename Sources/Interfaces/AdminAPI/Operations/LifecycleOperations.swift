@@ -1,9 +1,14 @@
-import AdminDocuments
+package import AdminDocuments
+import Engines
+import KeyValueStore
+import MetadataState
 import NIOHTTP1
+import ServerSettings
+import TextFormats
 
 extension AdminRoute {
     static let lifecycle = AdminRoute(.GET, "/lifecycle", action: "lifecycle-status") { call throws(AdminError) in
-        AdminJSON.encode(try await call.controls.lifecycle())
+        AdminJSON.encode(try await call.node.lifecycle())
     }
 
     static let pauseLifecycle = switchLifecycle("pause", isPaused: true)
@@ -11,21 +16,8 @@ extension AdminRoute {
 
     static let confirmClock = AdminRoute(.POST, "/lifecycle/confirm-clock", action: "confirm-clock", hasBody: true) {
         call throws(AdminError) in
-        try await call.controls.confirmClock(at: try RequestFields(call.body, known: ["time"]).text("time"))
+        try await call.node.confirmClock(at: try RequestFields(call.body, known: ["time"]).text("time"))
         return AdminJSON.encode(OutcomeDocument.done)
-    }
-
-    static let previewLifecycle = AdminRoute(
-        .POST, "/lifecycle/preview", action: "preview-lifecycle", hasBody: true,
-        // Quoting the rules can double their size.
-        bodyByteCountMax: 2 * LifecyclePreviewRequest.rulesByteCountMax,
-        event: { call, _ in
-            (try? LifecyclePreviewRequest(call.body)).map {
-                AuditEvent(action: "preview-lifecycle", target: "bucket=\($0.bucket.prefix(64))")
-            }
-        }
-    ) { call throws(AdminError) in
-        AdminJSON.encode(try await call.controls.preview(try LifecyclePreviewRequest(call.body)))
     }
 
     /// It needs an empty JSON object, which a form on a web page cannot send.
@@ -34,21 +26,80 @@ extension AdminRoute {
             guard (try? RequestFields(call.body, known: [])) != nil else {
                 throw .malformed("The body must be {}: this operation applies to all buckets.")
             }
-            try await call.controls.pauseLifecycle(isPaused)
+            try await call.node.pauseLifecycle(isPaused)
             return AdminJSON.encode(OutcomeDocument.done)
         }
     }
 }
 
-extension LifecyclePreviewRequest {
-    fileprivate init(_ body: [UInt8]) throws(AdminError) {
-        let fields = try RequestFields(
-            body, known: ["bucket", "rules", "rule", "at", "in_days", "limit", "scan_limit", "after"])
-        self.init(bucket: try fields.text("bucket"))
-        (rules, rule, after) = (try fields.textIfAny("rules"), try fields.textIfAny("rule"), try fields.textIfAny("after"))
-        (at, inDays) = (try fields.textIfAny("at"), try fields.number("in_days", in: 0...Self.dayCountMax))
-        if let count = try fields.number("limit", in: 0...Self.itemCountMax) { limit = count }
-        if let count = try fields.number("scan_limit", in: 1...Self.scanCountMax) { scanLimit = count }
-        if at != nil, inDays != nil { throw .malformed("Specify 'at' or 'in_days', not both.") }
+extension AdministeredNode {
+    package func lifecycle() async throws(AdminError) -> LifecycleDocument {
+        try await read { reader throws(MetadataReadError) in
+            var buckets: [LifecycleDocument.Bucket] = []
+            let passed = engine.passedMilliseconds
+            var status = try lifecycle(in: reader) { buckets.append(progress($0, passed: passed)) }
+            status.buckets = buckets.sorted { $0.bucket < $1.bucket }
+            return status
+        }
+    }
+
+    func pauseLifecycle(_ isPaused: Bool) async throws(AdminError) {
+        try await administering { () async throws(AdministrationError) in try await administrator.pauseLifecycle(isPaused) }
+    }
+
+    func confirmClock(at time: String) async throws(AdminError) {
+        let confirmed = try milliseconds(time)
+        try await administering { () async throws(AdministrationError) in
+            try await administrator.confirmClock(atMilliseconds: confirmed)
+        }
+    }
+
+    /// Counts the buckets, but leaves it to `visit` to list them.
+    func lifecycle(
+        in reader: Reader, visit: (LifecycleProgress) -> Void = { _ in }
+    ) throws(MetadataReadError) -> LifecycleDocument {
+        let (state, mark) = (try reader.lifecycleState(), try reader.timeMark()?.milliseconds)
+        let (passed, now) = (engine.passedMilliseconds, engine.time.now)
+        var clock = LifecycleDocument.Clock(time: ISODate.text(milliseconds: now))
+        clock.mark = mark.map { ISODate.text(milliseconds: $0) }
+        if passed > 0 { clock.trusted = ISODate.text(milliseconds: passed) }
+        if passed > 0, let mark {
+            let gap = max(now, mark, passed) - passed
+            (clock.gapSeconds, clock.inDoubt) = (gap / 1000, gap > LifecycleWorker.clockGapMillisecondsMax)
+        }
+        var status = LifecycleDocument(
+            daySeconds: lifecycleWorker.day.milliseconds / 1000, clock: clock, totals: .init(state.totals))
+        (status.paused, status.enabled, status.inCharge) = (state.isPaused, configuration.lifecycle.isEnabled, isInCharge)
+        try reader.forEachLifecycleProgress { record in
+            let isDue = record.place.isDue(at: passed > 0 ? passed : now, day: lifecycleWorker.day)
+            if isDue, !readThrough.contains(record.bucket) { status.pendingCount += 1 }
+            status.bucketCount += 1
+            visit(record)
+        }
+        if case let count = lifecycleWorker.figures.sparedCount, count > 0 { status.sparedCount = count }
+        return status
+    }
+
+    func progress(_ record: LifecycleProgress, passed: UInt64) -> LifecycleDocument.Bucket {
+        let place = record.place
+        var bucket = LifecycleDocument.Bucket(record.bucket, state: .done, totals: .init(record.totals))
+        if readThrough.contains(record.bucket) {
+            bucket.state = .skipped
+        } else if place.phase != .done, place.startedMilliseconds > 0 {
+            (bucket.state, bucket.key) = (.running, String(decoding: place.key, as: UTF8.self))
+        } else if place.isDue(at: passed > 0 ? passed : engine.time.now, day: lifecycleWorker.day) {
+            bucket.state = .due
+        }
+        if place.startedMilliseconds > 0 { bucket.started = ISODate.text(milliseconds: place.startedMilliseconds) }
+        bucket.finished = record.finishedMilliseconds.map { ISODate.text(milliseconds: $0) }
+        return bucket
+    }
+}
+
+extension LifecycleDocument.Totals {
+    init(_ totals: LifecycleTotals) {
+        self.init()
+        (objects, noncurrentVersions, deleteMarkers) = (totals.objectCount, totals.noncurrentCount, totals.markerCount)
+        (uploads, bytes) = (totals.uploadCount, totals.byteCount)
     }
 }

@@ -1,4 +1,9 @@
-import AdminDocuments
+package import AdminDocuments
+import Authorization
+import Encryption
+import Engines
+import KeyManagement
+import MetadataState
 import NIOHTTP1
 
 extension AdminRoute {
@@ -27,5 +32,53 @@ extension AuditEvent {
             action: request.perform ? "rewind-bucket" : "plan-rewind",
             target: "bucket=\(request.bucket.prefix(64)) to=\(request.to.prefix(64))",
             isCommand: request.perform)
+    }
+}
+
+extension AdministeredNode: BucketAdministration {
+    package func rewind(_ request: RewindRequest) async throws(AdminError) -> RewindDocument {
+        try await rewind(request, on: engine)
+    }
+
+    private func rewind(_ request: RewindRequest, on engine: some CoordinatedEngine) async throws(AdminError) -> RewindDocument
+    {
+        guard let moment = Moment(request.to) else {
+            throw AdminError(
+                .badRequest, "MalformedRequest",
+                "'\(request.to.prefix(64))' is not a valid point in time; use a time like 2026-12-24T18:00:00Z, or a log index."
+            )
+        }
+        let rewind = try await administering { () async throws(AdministrationError) in
+            try await BucketRewind.byOperator(
+                on: engine, bucket: request.bucket, prefix: Array(request.prefix.utf8), to: moment, start: request.index,
+                checkKey: { [keys] in await keys.problem(with: $0) })
+        }
+        do throws(EngineError) {
+            let page = try await rewind.page(after: Array((request.after ?? "").utf8), isTrial: !request.perform)
+            return RewindDocument(
+                index: rewind.start,
+                keys: page.keys.map {
+                    RewindDocument.Key(key: "\($0.key)", outcome: RewindDocument.Outcome($0.outcome), bytes: $0.size)
+                }, next: page.next.map { String(decoding: $0, as: UTF8.self) })
+        } catch {
+            guard error.code == .quotaExceeded else { throw AdminError(error, ifUnknown: "A retry resumes the rewind.") }
+            throw AdminError(
+                .conflict, "QuotaExceeded",
+                "The rewind stopped partway, because \(error.detail). Each object that it brings back is a new version. "
+                    + "Raise the quota, and run it again.")
+        }
+    }
+}
+
+extension RewindDocument.Outcome {
+    fileprivate init(_ outcome: BucketRewind<some ObjectEngine>.Outcome) {
+        self =
+            switch outcome {
+            case .bringBack: .bringBack
+            case .replace: .replace
+            case .remove: .remove
+            case .writtenMeanwhile: .writtenMeanwhile
+            case .unknown: .unknown
+            }
     }
 }

@@ -56,6 +56,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case setQuotaWithAllowance = 50
     case countMetadata = 51
     case fenceOwnedRequest = 52
+    case amendQuota = 53
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -175,7 +176,7 @@ extension MetadataChange {
         case .setBucketLock: try SetBucketLock(from: &decoder).change
         case .setObjectLock: try SetObjectLock(from: &decoder).change
         case .countMetadata: try CountMetadata(from: &decoder).change
-        case .setQuota, .setQuotaWithAllowance: try SetQuota(from: &decoder).change
+        case .setQuota, .setQuotaWithAllowance, .amendQuota: try SetQuota(from: &decoder).change
         case .expireObjects: try ExpireObjects(from: &decoder).change
         case .pauseLifecycle: try PauseLifecycle(from: &decoder).change
         case .markTime: try MarkTime(from: &decoder).change

@@ -164,7 +164,7 @@ extension OutsideChange {
             let page: OperationCost = (.part + .lookup) * MetadataStateMachine.jobPageCountMax
             return page + .partScan * 2
         case .register, .reserve, .renew, .discard, .placeDefault, .place, .finishMove, .beginReturn, .finishReturn, .lineage,
-            .noteClaim:
+            .noteClaim, .amendPlace:
             return .body * 2
         }
     }

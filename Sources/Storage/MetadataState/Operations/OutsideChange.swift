@@ -30,6 +30,8 @@ package enum OutsideChange: Hashable, Sendable {
     case forget([OutsideCopy], lineage: OutsideID)
     /// Records that a round has seen a claim in the store, or has made sure that it is gone.
     case noteClaim(OutsideClaim, store: String, exists: Bool)
+    /// Acts like `place` and returns 1, if the bucket's own place is still the expected one.
+    case amendPlace(bucket: String, BodyPlace?, move: Bool, from: BodyPlace?, expected: BodyPlace?)
 }
 
 extension OutsideChange: LoggedRequest {
@@ -47,6 +49,7 @@ extension OutsideChange: LoggedRequest {
         case .beginReturn: onlyRemoves = false
         case .lineage(let change): version = change.kind.neededVersion
         case .noteClaim: (copyCount, version) = (1, .lastGoodCopy)
+        case .amendPlace: version = StoredFeature.amendments.neededVersion
         default: break
         }
         return OperationTraits(
@@ -115,6 +118,13 @@ extension OutsideChange: LoggedRequest {
             encoder.write(record: claim)
             encoder.write(store)
             encoder.write(exists)
+        case .amendPlace(let bucket, let place, let move, let source, let expected):
+            encoder.writeInteger(UInt8(16))
+            encoder.write(bucket)
+            encoder.write(optional: place)
+            encoder.write(move)
+            encoder.write(optional: source)
+            encoder.write(optional: expected)
         }
     }
 
@@ -141,6 +151,10 @@ extension OutsideChange: LoggedRequest {
         case 13: self = try .lineage(decoder.readRecord())
         case 14: self = try .forget(decoder.readList(), lineage: decoder.readRecord())
         case 15: self = try .noteClaim(decoder.readRecord(), store: decoder.readText(), exists: decoder.readPresence())
+        case 16:
+            self = try .amendPlace(
+                bucket: decoder.readText(), decoder.readOptionalRecord(), move: decoder.readPresence(),
+                from: decoder.readOptionalRecord(), expected: decoder.readOptionalRecord())
         default: throw DecodingError("a change of outside stores is of an unknown kind")
         }
     }

@@ -23,6 +23,10 @@ extension MetadataStateMachine {
             outside?.defaultPlace = place
         case .place(let bucket, let place, let move, let source):
             try placeBucket(bucket, in: place, move: move, from: source, &writer)
+        case .amendPlace(let bucket, let place, let move, let source, let expected):
+            guard try ownPlace(of: bucket, writer) == expected else { return 0 }
+            try placeBucket(bucket, in: place, move: move, from: source, &writer)
+            return 1
         case .advanceJob(let bucket): return try advanceJob(of: bucket, context, &writer, &effects) ? 1 : 0
         case .finishMove(let copy): return try finishMove(copy, &writer, &effects) ? 1 : 0
         case .beginReturn(let body): return try beginReturn(body, &writer, &effects)

@@ -18,6 +18,15 @@ extension MetadataStateMachine {
         try setPlacement(placement, of: bucket.id, &writer)
     }
 
+    /// Returns nil if the bucket follows the default.
+    mutating func ownPlace(of name: String, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop)
+        -> BodyPlace?
+    {
+        let id = try bucket(BucketReference(name: name, requiredOwner: nil), writer).id
+        let placement: BucketPlacement? = try writer.record(KeySchema.placement(of: id))
+        return placement?.place
+    }
+
     mutating func setPlacement(
         _ placement: BucketPlacement?, of bucket: BucketID, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {

@@ -24,11 +24,13 @@ extension MetadataStateMachine {
         var buckets: [BucketView] = []
         for name in names { buckets.append(try bucket(BucketReference(name: name, requiredOwner: nil), writer)) }
         let key = request.scope == .account ? KeySchema.quota(ofAccount: request.name) : KeySchema.quota(of: buckets[0].id)
-        var record: QuotaRecord?
-        if !request.quota.isEmpty {
-            record = try writer.read(key, in: KeySchema.system, QuotaRecord.decode)?.record
+        var record = try writer.read(key, in: KeySchema.system, QuotaRecord.decode)?.record
+        let quota = request.applied(to: record?.quota)
+        if quota.isEmpty {
+            record = nil
+        } else {
             if record == nil { record = try usage(of: buckets, writer) }
-            record?.quota = request.quota
+            record?.quota = quota
         }
 
         try writer.update(key) { $0 = record }

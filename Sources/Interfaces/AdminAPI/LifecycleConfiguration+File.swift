@@ -1,4 +1,3 @@
-import AdminAPI
 import Authorization
 import MetadataState
 import S3API

@@ -1,24 +1,27 @@
-import AdminAPI
-import AdminDocuments
-import Authorization
-import Engines
+package import AdminDocuments
+package import Authorization
+package import Engines
 import Foundation
 import IAM
-import MetadataState
+package import MetadataState
 import NIOHTTP1
-import ServerSettings
+package import ServerSettings
 
-/// Has actions of IAM performed, as administrators ask for them.
-struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
+/// Performs the IAM actions that administrators and the provisioner ask for.
+package struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
     let store: IAMStore<Engine>
     /// Of the accounts of the configuration, the root one first.
     let owners: [Owner]
     /// Milliseconds UTC.
     let clock: @Sendable () -> UInt64
 
-    var accounts: [String: String] { Dictionary(owners.map { ($0.canonicalID, $0.displayName) }) { first, _ in first } }
+    package init(store: IAMStore<Engine>, owners: [Owner], clock: @escaping @Sendable () -> UInt64) {
+        (self.store, self.owners, self.clock) = (store, owners, clock)
+    }
 
-    func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue {
+    package var accounts: [String: String] { Dictionary(owners.map { ($0.canonicalID, $0.displayName) }) { first, _ in first } }
+
+    package func perform(_ request: AccessRequest) async throws(AdminError) -> AccessValue {
         if request.action == "ResetSealingKey" {
             do throws(IAMError) { try await store.resetSealingKey() } catch { throw AdminError(error) }
             return .fields([:])
@@ -54,7 +57,7 @@ extension [Owner] {
 
 extension ServerConfiguration.S3 {
     /// Whose all buckets and users are.
-    var owners: [Owner] {
+    package var owners: [Owner] {
         ([root] + users).map { Owner(canonicalID: $0.canonicalID, displayName: $0.displayName) }
     }
 }

@@ -1,22 +1,21 @@
-import AdminAPI
 import AdminDocuments
 import Engines
 import HTTP1Server
 import KeyValueStore
 import MetadataState
-import Telemetry
+package import Telemetry
 
-extension ControlRequests {
+extension AdministeredNode {
     /// The page must stay short. The fullest quotas are exported, so that the alert still fires.
     private static let quotaCountMax = 1000
     /// Likewise, the queues with the oldest entries.
     private static let queueCountMax = 100
 
-    func samples() async -> [MetricSample] {
+    package func samples() async -> [MetricSample] {
         let stored = try? await read(.eventual) { reader throws(MetadataReadError) in
             try lifecycleSamples(reader) + quotaSamples(reader) + coordinationSamples(reader) + accountSamples(reader)
         }
-        let figures = worker.figures
+        let figures = lifecycleWorker.figures
         let own: [MetricSample] = [
             .counter(
                 "lifecycle_scanned", "Versions and uploads that this node has checked against rules.", figures.scannedCount),
@@ -26,7 +25,8 @@ extension ControlRequests {
                 figures.sparedCount),
             .counter("lifecycle_transitions", "Versions whose storage class this node has changed.", figures.transitionCount),
             .counter("lifecycle_failures", "Passes on this node that an error interrupted.", figures.failureCount),
-            .counter("lease_keep_alives", "Lease renewals that clients have sent to this node.", leaseService.keepAliveCount),
+            .counter(
+                "lease_keep_alives", "Lease renewals that clients have sent to this node.", coordinator.leases.keepAliveCount),
             .gauge("client_memory_waiting_requests", "Requests that wait in line for memory.", budget.waitingCount),
         ]
         return own + (stored ?? [])

@@ -1,22 +1,22 @@
-import AdminAPI
-import AdminDocuments
+package import AdminDocuments
 import Authorization
 import Backup
 import Engines
 import FileAccess
-import MetadataState
+package import MetadataState
 import NIOHTTP1
 import Replication
 
-/// Has snapshots written to files, and restored from them, as the administration interface asks.
+/// Starts backups and restores, and reports their progress.
 struct SnapshotRequests: SnapshotAdministration {
-    let exporter: BackupExporter
-    let engine: any ServedEngine
+    let node: AdministeredNode
 
-    var export: SnapshotExportDocument? { exporter.progress.map { SnapshotExportDocument($0) } }
+    var export: SnapshotExportDocument? { node.exporter.progress.map { SnapshotExportDocument($0) } }
 
     func lostObjects(from start: Int) -> [LostObjectDocument] {
-        (exporter.progress?.lost ?? []).dropFirst(start).prefix(LostObjectDocument.pageCountMax).map { LostObjectDocument($0) }
+        (node.exporter.progress?.lost ?? []).dropFirst(start).prefix(LostObjectDocument.pageCountMax).map {
+            LostObjectDocument($0)
+        }
     }
 
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
@@ -24,14 +24,11 @@ struct SnapshotRequests: SnapshotAdministration {
         backup.skipsLost = request.skipLost ?? false
         backup.skipsClaim = request.withoutClaim ?? false
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
-        if request.consistency != .eventual { try await awaitNewestState() }
-        if engine.administration != nil, (try? await engine.view(.eventual))?.applied.index == 0 {
-            throw AdminError(
-                .serviceUnavailable, "NoState",
-                "This node has not received its cluster's metadata yet, so nothing was written. Use another node.")
+        try await node.administering { () async throws(AdministrationError) in
+            try await node.administrator.awaitStateForBackup(mayLag: request.consistency == .eventual)
         }
         do throws(BackupError) {
-            try await exporter.start(backup)
+            try await node.exporter.start(backup)
         } catch {
             let (status, code) = Self.status(of: error)
             throw AdminError(status, code, "\(error)")
@@ -40,20 +37,10 @@ struct SnapshotRequests: SnapshotAdministration {
         return export
     }
 
-    /// A node that lags does not have the last writes yet that others have acknowledged.
-    private func awaitNewestState() async throws(AdminError) {
-        do throws(EngineError) { _ = try await engine.view(.linearizable) } catch {
-            throw AdminError(
-                .serviceUnavailable, "NoLeader",
-                "No leader has confirmed that this node has all acknowledged writes (\(error)), so nothing was written. Retry when GET /metadata/status shows a leader. If the cluster cannot recover, use consistency eventual to write this node's local state."
-            )
-        }
-    }
-
-    var restore: RestoreDocument? { engine.restoring?.progress.map { RestoreDocument($0) } }
+    var restore: RestoreDocument? { node.replicated?.restorer.progress.map { RestoreDocument($0) } }
 
     func detailedRestore(lostFrom start: Int) -> RestoreDocument? {
-        guard let progress = engine.restoring?.progress else { return nil }
+        guard let progress = node.replicated?.restorer.progress else { return nil }
         var document = RestoreDocument(progress)
         if case .failed(let error) = progress.state, case .locked = error {
             document.error = error.description(writingVersionsAs: { $0.text })
@@ -68,7 +55,7 @@ struct SnapshotRequests: SnapshotAdministration {
     }
 
     func begin(_ request: RestoreRequest) async throws(AdminError) -> RestoreDocument {
-        guard let restorer = engine.restoring else {
+        guard let restorer = node.replicated?.restorer else {
             throw AdminError(
                 .notFound, "NotFound",
                 "This node is not part of a cluster (engine_type: local). Create a new data directory from the file with `rustfs-metadata restore`."
@@ -121,12 +108,12 @@ extension SnapshotExportDocument {
 }
 
 extension LostObjectDocument {
-    init(keyless object: LostObject) {
+    package init(keyless object: LostObject) {
         self.init(object)
         (keyMissing, partNumber) = (true, nil)
     }
 
-    init(_ lost: LostObject) {
+    package init(_ lost: LostObject) {
         self.init(bucket: lost.bucket, key: "\(lost.key)", size: lost.size)
         switch lost.kind {
         case .version(let id): versionId = id.text

@@ -1,4 +1,3 @@
-import AdminAPI
 import AdminDocuments
 import BodyReplication
 import MetadataState

@@ -1,0 +1,73 @@
+package import Backup
+package import Engines
+package import HTTP1Server
+package import KeyManagement
+import KeyValueStore
+import MetadataState
+import Replication
+package import ServerSettings
+import TextFormats
+
+/// The parts of a running server that the routes work with.
+///
+/// Each file in `Operations` extends it with the conversions between its documents and the engine's types. The rules of a
+/// command belong in the `Administrator`, which the library shares.
+package struct AdministeredNode: Sendable {
+    typealias Reader = Administrator.Reader
+
+    let coordinator: Coordinator
+    let lifecycleWorker: LifecycleWorker
+    let exporter: BackupExporter
+    let keys: KeyManager
+    let budget: HTTPBufferBudget
+    let configuration: ServerConfiguration
+    /// The accounts of the configuration, the root account first.
+    let owners: [Owner]
+    /// The buckets that are read through from another server.
+    let readThrough: Set<String>
+
+    package init(
+        _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
+        keys: KeyManager, budget: HTTPBufferBudget
+    ) {
+        self.configuration = configuration
+        self.coordinator = coordinator
+        lifecycleWorker = lifecycle
+        self.exporter = exporter
+        self.keys = keys
+        self.budget = budget
+        owners = configuration.s3.owners
+        readThrough = Set(configuration.readThrough?.buckets ?? [])
+    }
+
+    var engine: any CoordinatedEngine { coordinator.engine }
+    var administrator: Administrator { Administrator(coordinator) }
+    /// Nil on a single node.
+    var replicated: ReplicatedEngine? { engine as? ReplicatedEngine }
+    /// Whether this node does the work that one node does for all.
+    var isInCharge: Bool { replicated?.node.isLeader ?? true }
+
+    func read<Value: Sendable>(
+        _ options: ReadOptions = .linearizable, _ body: @escaping @Sendable (Reader) throws(MetadataReadError) -> Value
+    ) async throws(AdminError) -> Value {
+        try await administering { () async throws(AdministrationError) in try await administrator.read(options, body) }
+    }
+
+    /// Runs a command that is safe to repeat, and translates its error.
+    func administering<Value>(_ body: () async throws(AdministrationError) -> Value) async throws(AdminError) -> Value {
+        do { return try await body() } catch { throw AdminError(error, ifUnknown: "It is safe to repeat the request.") }
+    }
+
+    /// The display name, if it identifies the account.
+    func accountName(_ id: String) -> String {
+        guard let name = owners.first(where: { $0.canonicalID == id })?.displayName, !name.isEmpty else { return id }
+        return owners.contains { $0.displayName == name && $0.canonicalID != id } ? id : name
+    }
+
+    func milliseconds(_ time: String) throws(AdminError) -> UInt64 {
+        guard let milliseconds = ISODate.milliseconds(WrittenTime.rfc3339(time) ?? time) else {
+            throw .malformed("'\(time.prefix(64))' is not a valid time; use one with a time zone, like 2026-12-24T18:00:00Z.")
+        }
+        return milliseconds
+    }
+}
