@@ -91,7 +91,7 @@ final class DeadlineTests: Sendable {
         }
         try await open(day: 2) { engine in
             let worker = LifecycleWorker(
-                logger: bed.configuration().logger, turn: .zero, keptScanCountMax: 2, isInCharge: { true })
+                logger: bed.configuration().logger, turn: .zero, keptScanCountMax: 2)
             let totals = try await pass(engine, of: [worker])
             #expect(totals == LifecycleTotals(objectCount: 120, byteCount: 120))
             #expect(worker.figures.keptScanCountPeak == 2)
@@ -107,21 +107,21 @@ final class DeadlineTests: Sendable {
 
     /// Runs two workers until today's pass is done.
     private func pass(_ engine: LocalEngine) async throws -> LifecycleTotals {
-        let worker = LifecycleWorker(logger: bed.configuration().logger, isInCharge: { true })
+        let worker = LifecycleWorker(logger: bed.configuration().logger)
         return try await pass(engine, of: [worker, worker])
     }
 
     private func pass(_ engine: LocalEngine, of workers: [LifecycleWorker]) async throws -> LifecycleTotals {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            defer { group.cancelAll() }
-            for worker in workers { group.addTask { await worker.run(on: engine) } }
-            while true {
-                let (progress, totals) = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
-                    (try reader.metadata.lifecycleProgress(), try reader.metadata.lifecycleState().totals)
-                }
-                if !progress.contains(where: { $0.place.isDue(at: engine.passedMilliseconds, day: .real) }) { return totals }
-                try await Task.sleep(for: .milliseconds(2))
+        let running = engine.workers.start(workers.map { $0.worker(on: engine) })
+        while true {
+            let (progress, totals) = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                (try reader.metadata.lifecycleProgress(), try reader.metadata.lifecycleState().totals)
             }
+            if !progress.contains(where: { $0.place.isDue(at: engine.passedMilliseconds, day: .real) }) {
+                await running.stop()
+                return totals
+            }
+            try await Task.sleep(for: .milliseconds(2))
         }
     }
 }

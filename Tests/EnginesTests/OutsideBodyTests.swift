@@ -195,7 +195,7 @@ struct OutsideBodyTests {
             let prefix = OutsideCopy.prefix(of: try #require(try engine.publication.view().outside).lineage)
             // These sort before every copy.
             for number in 0..<1001 { store.objects["\(prefix)-\(number)"] = ByteBuffer() }
-            let report = try await OutsideScrub(engine, logger: Logger(label: "scrub")) { true }.scrub("far")
+            let report = try await OutsideScrub(engine, logger: Logger(label: "scrub")).scrub("far")
             #expect(report.strayCount == 1001 && report.readCount == 1 && report.missingCount == 0)
         }
     }

@@ -37,16 +37,14 @@ import Testing
         var configuration = bed.configuration()
         configuration.outside.stores = [OutsideSettings.Store(name: "far", client: store)]
         let engine = try LocalEngine(configuration)
-        let mover = OutsideMover(engine, logger: configuration.logger) { true }
-        let running = Task { await mover.run() }
+        let mover = OutsideMover(engine, logger: configuration.logger)
+        engine.workers.start([mover.worker])
         do {
             try await engine.makeBucket()
             try await engine.put("k", .stored(try await engine.storeBody(bytes.readableBytes, seed: 1)))
             _ = try await engine.outside.verifiedStore("far")
             try await body(engine, mover)
         } catch { Issue.record(error) }
-        running.cancel()
-        await running.value
         await engine.close()
     }
 

@@ -91,14 +91,10 @@ struct DeliveryTests {
         _ body: () async throws -> Void
     ) async throws {
         let copies = BucketCopies(directory: "/unused", reservedByteCount: .max, logger: Self.logger)
-        let notifier = Notifier(engine: engine, region: "", copies: copies, figures: figures, logger: Self.logger) { true }
-        let task = Task { await notifier.run([target]) }
-        do { try await body() } catch {
-            task.cancel()
-            throw error
-        }
-        task.cancel()
-        await task.value
+        let notifier = Notifier(engine: engine, region: "", copies: copies, figures: figures, logger: Self.logger)
+        let workers = engine.workers.start([notifier.worker(for: target)])
+        try await body()
+        await workers.stop()
     }
 
     private func withDirectory(_ body: (URL) async throws -> Void) async throws {

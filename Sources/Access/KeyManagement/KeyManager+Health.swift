@@ -1,5 +1,6 @@
 import Crypto
 import Encryption
+package import Engines
 import Logging
 import MetadataState
 import Synchronization
@@ -65,19 +66,20 @@ extension KeyManager {
         }
     }
 
-    /// Refreshes every second and logs what changes, until it is cancelled.
-    package func run() async {
-        var told: [String] = []
-        repeat {
+    /// Refreshes every second, and logs what changes.
+    package var worker: Worker {
+        Worker("key-refresh", WorkerSchedule(every: .seconds(1)), state: [String]()) { [self] told, context in
             await refresh()
-            if Task.isCancelled { return }
+            guard context.isActive else { return .notDue }
             let problems = problems
             for problem in problems where !told.contains(problem) {
                 logger.error("Encryption keys are unavailable", metadata: ["reason": "\(problem)"])
             }
             if problems.isEmpty, !told.isEmpty { logger.notice("No encryption key is known to be unavailable any more") }
             told = problems
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+            if let problem = keyring?.problem ?? vault?.problem { context.fail(problem) }
+            return .idle
+        }
     }
 
     /// Reads the files again, and finds out which problems are over.

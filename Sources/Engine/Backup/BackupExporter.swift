@@ -233,14 +233,14 @@ package final class BackupExporter: Sendable {
     private func lostBodies(
         of exported: ExportedState, in lostStores: Set<String>, _ request: BackupRequest, _ threads: NIOThreadPool
     ) async throws(BackupError) -> Set<BodyID> {
-        var pace = BackupPace(bytesPerSecond: request.bytesPerSecond)
+        let pace = ByteRateLimiter(request)
         var lost = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             try StoredReferences.ids(inStores: lostStores, of: exported.snapshot)
         }
         try await forEachBody(of: exported, threads) { body async throws(BackupError) in
             do throws(BackupError) {
                 try await source.read(body, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
-                    try await pace.spend(bytes.count)
+                    try await pace.spendOrStop(bytes.count)
                 }
             } catch {
                 guard case .body = error else { throw error }
@@ -285,11 +285,11 @@ package final class BackupExporter: Sendable {
         }
         do throws(BackupError) {
             try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.write(header.encode()) }
-            var pace = BackupPace(bytesPerSecond: request.bytesPerSecond)
-            for file in header.files { try await copy(file, of: exported, to: writer, &pace, threads) }
+            let pace = ByteRateLimiter(request)
+            for file in header.files { try await copy(file, of: exported, to: writer, pace, threads) }
             if header.hasBodies {
                 try await forEachBody(of: exported, threads) { body async throws(BackupError) in
-                    try await copy(body, to: writer, &pace, threads)
+                    try await copy(body, to: writer, pace, threads)
                     source.bodies.lifetimes.unreserve(reservation, through: body.id)
                 }
             }
@@ -307,7 +307,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func copy(
-        _ file: BackupHeader.StoreFile, of exported: ExportedState, to writer: BackupWriter, _ pace: inout BackupPace,
+        _ file: BackupHeader.StoreFile, of exported: ExportedState, to writer: BackupWriter, _ pace: ByteRateLimiter,
         _ threads: NIOThreadPool
     ) async throws(BackupError) {
         let path = "\(exported.directory)/\(file.name)"
@@ -328,7 +328,7 @@ package final class BackupExporter: Sendable {
                 return unsafe bytes.withUnsafeBytes { unsafe CRC32C.checksum($0, seed: seed) }
             }
             done += UInt64(count)
-            try await written(count, writer, &pace)
+            try await written(count, writer, pace)
         }
         let sum = checksum
         try await BackupError.blocking(on: threads) { () throws(BackupError) in
@@ -353,7 +353,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func copy(
-        _ body: StoredBody, to writer: BackupWriter, _ pace: inout BackupPace, _ threads: NIOThreadPool
+        _ body: StoredBody, to writer: BackupWriter, _ pace: ByteRateLimiter, _ threads: NIOThreadPool
     ) async throws(BackupError) {
         try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.writeHead(of: body) }
         var blockChecksums: [UInt32] = []
@@ -363,15 +363,15 @@ package final class BackupExporter: Sendable {
                 try writer.write(bytes)
                 return BodyFormat.blockChecksums(bytes, id: body.id, firstBlock: first)
             }
-            try await written(bytes.count, writer, &pace)
+            try await written(bytes.count, writer, pace)
         }
         let checksums = blockChecksums
         try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.writeChecksums(checksums) }
     }
 
-    private func written(_ byteCount: Int, _ writer: BackupWriter, _ pace: inout BackupPace) async throws(BackupError) {
+    private func written(_ byteCount: Int, _ writer: BackupWriter, _ pace: ByteRateLimiter) async throws(BackupError) {
         let offset = writer.offset
         change { $0.writtenByteCount = offset }
-        try await pace.spend(byteCount)
+        try await pace.spendOrStop(byteCount)
     }
 }

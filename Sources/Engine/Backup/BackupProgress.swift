@@ -1,3 +1,4 @@
+import Engines
 package import MetadataState
 
 /// What is asked of a `BackupExporter`.
@@ -44,16 +45,11 @@ package struct BackupProgress: Sendable {
     init(_ request: BackupRequest) { self.request = request }
 }
 
-/// Keeps writing at a rate, without making up for what was lost: a slow disk is not hurried afterwards.
-struct BackupPace {
-    let bytesPerSecond: UInt64
-    private var due = ContinuousClock.now
+extension ByteRateLimiter {
+    /// A backup does not make up for lost time, so that a slow disk is not hurried afterwards.
+    convenience init(_ request: BackupRequest) { self.init(bytesPerSecond: max(1, request.bytesPerSecond), catchesUp: false) }
 
-    init(bytesPerSecond: UInt64) { self.bytesPerSecond = max(1, bytesPerSecond) }
-
-    /// Returns when so many more bytes are within the rate. - Throws: `.stopped` when the task is cancelled.
-    mutating func spend(_ byteCount: Int) async throws(BackupError) {
-        due = max(due, ContinuousClock.now) + .nanoseconds(Int64(Double(byteCount) / Double(bytesPerSecond) * 1e9))
-        do { try await Task.sleep(until: due, clock: .continuous) } catch { throw .stopped }
+    func spendOrStop(_ byteCount: Int) async throws(BackupError) {
+        do { try await spend(byteCount) } catch { throw .stopped }
     }
 }

@@ -1,4 +1,5 @@
 import BodyIdentity
+import Engines
 import Logging
 import MetadataState
 import NIOCore
@@ -16,7 +17,7 @@ extension BodyKeeper {
         // A new node that may yet turn out to be a reader waits like one without space.
         guard await exchange.withPeers({ $0.keepsBodies }), await hasSpace() else { return .noSpace }
         let byteCount = bodies.reduce(1) { $0 + Double($1.length) }
-        let pace = SharedPace(bytesPerSecond: settings.repairBytesPerSecond)
+        let pace = ByteRateLimiter(bytesPerSecond: settings.repairBytesPerSecond, clock: clock)
         return await withTaskGroup(of: BodyID?.self, returning: BodyStepResult.self) { group in
             for body in bodies {
                 group.addTask { [self] in await fetch(body, share: Double(body.length) / byteCount, pace) ? body.id : nil }
@@ -28,9 +29,9 @@ extension BodyKeeper {
     }
 
     /// - Returns: whether it is durable now.
-    private func fetch(_ body: StoredBody, share: Double, _ pace: SharedPace) async -> Bool {
+    private func fetch(_ body: StoredBody, share: Double, _ pace: ByteRateLimiter) async -> Bool {
         let isLeft = await exchange.withPeers { [exchange] in $0.leavesImport(of: body.id, isConnected: exchange.isConnected) }
-        let isNearOnly = isLeft && ledger.withState { $0.awaitsImport(of: body.id, at: BootClock.now) }
+        let isNearOnly = isLeft && ledger.withState { $0.awaitsImport(of: body.id, at: now) }
         do {
             let first = try await exchange.fetch(body.id, at: 0, byteCount: body.pieceByteCount(at: 0), isNearOnly: isNearOnly)
             let windowCount = await exchange.withPeers { $0.windowCount(to: first.peer) }
@@ -41,10 +42,12 @@ extension BodyKeeper {
         } catch {
             // What was released meanwhile no node has.
             if !Self.isStop(error), !(isNearOnly && error is BodyFailure), ledger.withState({ $0.missing[body.id] != nil }) {
+                WorkerContext.current?.fail("failed to fetch the body \(body.id): \(error)")
                 logger.warning("failed to fetch a body", metadata: ["body": "\(body.id)", "error": "\(error)"])
             }
             return false
         }
+        WorkerContext.current?.advance(by: body.length)
         counts.withLock { counts in
             counts.repairedBodies += 1
             counts.repairedBytes += body.length
@@ -55,7 +58,7 @@ extension BodyKeeper {
     private typealias Piece = (bytes: BodyBytes, peer: NodeID)
 
     /// - Parameter depth: pieces that are asked for at a time.
-    private func copy(_ body: StoredBody, beginningWith first: Piece, depth: Int, _ pace: SharedPace) async throws {
+    private func copy(_ body: StoredBody, beginningWith first: Piece, depth: Int, _ pace: ByteRateLimiter) async throws {
         let (writer, tableChecksum) = (try await store.makeWriter(for: body.id), first.bytes.tableChecksum)
         var (piece, asked) = (first, [(offset: UInt64, task: Task<Piece, any Error>)]())
         do {
@@ -100,17 +103,6 @@ extension BodyKeeper {
             logger.warning("this node is missing bodies and has no space for them", metadata: ["error": "\(failure)"])
         }
         return false
-    }
-}
-
-/// One rate for several tasks.
-private final class SharedPace: Sendable {
-    private let pacer: Mutex<Pacer>
-
-    init(bytesPerSecond: UInt64?) { pacer = Mutex(Pacer(bytesPerSecond: bytesPerSecond)) }
-
-    func spend(_ byteCount: Int) async throws {
-        if let pause = pacer.withLock({ $0.pause(after: byteCount) }) { try await Task.sleep(for: pause) }
     }
 }
 

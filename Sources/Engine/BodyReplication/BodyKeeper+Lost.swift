@@ -52,10 +52,10 @@ extension BodyKeeper {
 
     // MARK: Recovering
 
-    /// Returns when cancelled.
-    func recoverLost() async {
-        var failureCount = 0
-        while !Task.isCancelled {
+    var recoveryWorker: Worker {
+        // Sending one body to another site reports no progress until it is done.
+        let schedule = WorkerSchedule(every: .milliseconds(settings.recoveryMilliseconds), patience: .seconds(3600))
+        return Worker("lost-body-recovery", schedule, unit: "bodies", state: 0) { [self] failureCount, context in
             var (count, isDone) = (0, true)
             // Counting goes first, because sending may take hours.
             let isCounted = await forEachLostPage { page in
@@ -72,7 +72,8 @@ extension BodyKeeper {
                 }
             }
             failureCount = isDone ? 0 : min(failureCount + 1, 120)
-            try? await Task.sleep(for: .milliseconds(settings.recoveryMilliseconds * (1 + failureCount) + count / 10))
+            if !isDone { context.fail("this node has lost bodies that it cannot give to a quorum") }
+            return .wait(.milliseconds(settings.recoveryMilliseconds * (1 + failureCount) + count / 10))
         }
     }
 
@@ -90,6 +91,7 @@ extension BodyKeeper {
                     idsByHolders[holders, default: []].append(id)
                 }
                 group.addTask { [self] in
+                    defer { WorkerContext.current?.advance() }
                     if let holders = keepers[place] { return (body.id, holders) }
                     return (body.id, await sendLost(body)?.map(\.rawValue))
                 }
@@ -100,6 +102,7 @@ extension BodyKeeper {
         for (holders, ids) in idsByHolders {
             guard await commit(.recoverBodies(ids), holders) else { break }
             count += ids.count
+            WorkerContext.current?.advance(by: ids.count)
         }
         if count > 0 { logger.notice("lost bodies were recovered", metadata: ["count": "\(count)"]) }
         return count == found.count

@@ -12,16 +12,19 @@ import Synchronization
 extension BodyKeeper {
     static let batchCount = 1_000
 
-    func keep() async {
-        var passes = OrphanPasses()
-        for await _ in ledger.wakeUps {
-            while !Task.isCancelled, let step = ledger.withState({ $0.nextStep(at: BootClock.now) }) {
-                let result = await perform(step, &passes)
-                ledger.withState { $0.finished(result, at: BootClock.now) }
-                if case .findReferences(_, .loss) = step, ledger.withState({ $0.report == .unknown }) {
-                    logger.warning("the file of a body has disappeared; looking for all others")
-                }
+    /// The ledger decides when a failed step is due again.
+    var repairWorker: Worker {
+        let schedule = WorkerSchedule(every: .milliseconds(settings.tickMilliseconds), wakeUps: (ledger.wakeUps, ledger.wake))
+        return Worker("body-repair", schedule, unit: "bytes", state: OrphanPasses()) { [self] passes, _ in
+            guard let step = ledger.withState({ $0.nextStep(at: now) }) else {
+                return ledger.withState { $0.missingCount > 0 || $0.report == .unknown } ? .notDue : .idle
             }
+            let result = await perform(step, &passes)
+            ledger.withState { $0.finished(result, at: now) }
+            if case .findReferences(_, .loss) = step, ledger.withState({ $0.report == .unknown }) {
+                logger.warning("the file of a body has disappeared; looking for all others")
+            }
+            return .again
         }
     }
 
@@ -46,7 +49,7 @@ extension BodyKeeper {
                     guard try await verify(body, &pacer) else { return .missing([body]) }
                 } catch {
                     guard case .tooManyOpenFiles = error else { throw error }
-                    try await Task.sleep(for: .milliseconds(100))
+                    try await clock.sleep(for: .milliseconds(100))
                     ledger.withState { $0.suspect(body.id) }
                 }
             case .listReferences(let last):
@@ -62,6 +65,7 @@ extension BodyKeeper {
             return .done
         } catch {
             if !Self.isStop(error) {
+                WorkerContext.current?.fail("\(error)")
                 logger.error("failed to compare the bodies with the state", metadata: ["error": "\(error)"])
             }
             return .failed

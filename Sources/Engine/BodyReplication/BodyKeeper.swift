@@ -30,10 +30,11 @@ package final class BodyKeeper: BodyFallback {
     /// Puts an operation into the log. - Returns: whether it was applied.
     let commit: @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     let lostCount = Atomic(0)
-    private let work = Mutex<(tasks: [Task<Void, Never>], timer: RepeatedTask)?>(nil)
+    let clock: any WorkerClock
+    private let origin: (instant: ContinuousClock.Instant, reading: ClockReading)
 
     package init(
-        _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings,
+        _ exchange: BodyExchange, publication: EnginePublication, settings: BodyKeeperSettings, clock: any WorkerClock,
         onReport: @escaping @Sendable (ReplicaEvent) -> Void,
         commit: @escaping @Sendable (MetadataChange, _ holders: [UInt64]) async -> Bool
     ) {
@@ -44,33 +45,32 @@ package final class BodyKeeper: BodyFallback {
         lifetimes = exchange.hold.lifetimes
         threads = exchange.threads
         self.settings = settings
+        self.clock = clock
+        origin = (clock.now, BootClock.now)
         logger = exchange.logger
         self.onReport = onReport
         self.commit = commit
         exchange.follow(publication)
     }
 
-    package func start(on loop: any EventLoop) {
-        let tasks = [Task { await keep() }, Task { await scrub() }, Task { await recoverLost() }]
-        let timer = loop.scheduleRepeatedTask(
-            initialDelay: .milliseconds(settings.tickMilliseconds), delay: .milliseconds(settings.tickMilliseconds)
-        ) { [ledger] _ in ledger.wakeUp() }
-        work.withLock { $0 = (tasks, timer) }
+    package var workers: [Worker] {
+        let scrubWorker = Worker("body-scrub", WorkerSchedule(every: .seconds(1))) { [self] _ in
+            await scrub()
+            return .finished
+        }
+        return [repairWorker, recoveryWorker, scrubWorker]
     }
 
-    /// Returns when the task has ended.
+    /// The workers' time, as the ledger takes it.
+    var now: ClockReading {
+        let elapsed = origin.instant.duration(to: clock.now) / .nanoseconds(1)
+        return ClockReading(nanoseconds: origin.reading.nanoseconds + UInt64(elapsed))
+    }
+
+    /// Ends the workers' waits for peers.
     package func close() async {
-        let running = work.withLock { work in
-            defer { work = nil }
-            return work
-        }
         ledger.close()
-        guard let running else { return }
-        running.timer.cancel()
-        for task in running.tasks { task.cancel() }
-        // Whoever waits for a peer does not wait any longer.
         await exchange.close()
-        for task in running.tasks { await task.value }
     }
 
     package var status: BodyKeeperStatus {

@@ -7,7 +7,7 @@ import Synchronization
 package final class BodyLedger: Sendable {
     private let state: Mutex<BodyLedgerState>
     private let replacements = Atomic<Int>(0)
-    private let wake: AsyncStream<Void>.Continuation
+    let wake: AsyncStream<Void>.Continuation
     /// An element when there may be something to do. For one consumer.
     let wakeUps: AsyncStream<Void>
 

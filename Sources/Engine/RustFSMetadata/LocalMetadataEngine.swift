@@ -27,7 +27,7 @@ public struct LocalMetadataEngine: MetadataEngine {
         do {
             let lock = try await NIOThreadPool.singleton.runIfActive { try EngineOpening.lock(configuration) }
             let engine = try await EngineOpening.local(configuration)
-            core = EngineCore(engine, configuration, lock, isInCharge: { true }) { await engine.close() }
+            core = EngineCore(engine, configuration, lock) { await engine.close() }
         } catch { throw MetadataError(opening: error) }
     }
 }

@@ -26,42 +26,34 @@ public final class EngineCore: Sendable {
     let coordinator: Coordinator
     let exporter: BackupExporter
     let latencies = EngineLatencies()
-    private let retention: Task<Void, Never>
+    private let workers: WorkerGroup
     /// Nil once the engine is closed: the directory is free for another one.
     private let lock: Mutex<DataDirectoryLock?>
     private let closeEngine: @Sendable () async -> Void
     private let closing = Mutex<Task<Void, Never>?>(nil)
 
-    /// - Parameters:
-    ///   - isInCharge: whether this node shortens the change feed and applies lifecycle rules.
-    ///   - close: of the engine.
+    /// - Parameter close: closes the engine, which waits for the workers.
     init(
         _ engine: any Engine, _ configuration: EngineConfiguration, _ lock: DataDirectoryLock,
-        isInCharge: @escaping @Sendable () -> Bool, close: @escaping @Sendable () async -> Void
+        close: @escaping @Sendable () async -> Void
     ) {
         self.engine = engine
         self.lock = Mutex(lock)
         owner = Owner(canonicalID: configuration.owner, displayName: configuration.owner)
         exporter = BackupExporter(engine.backupSource, logger: configuration.logger)
-        let changes = ChangeRetention(configuration, isInCharge: isInCharge)
         let lifecycle = LifecycleWorker(
-            logger: configuration.logger, skips: { _ in !configuration.appliesLifecycleRules }, isInCharge: isInCharge)
-        let coordinator = Coordinator(engine, logger: configuration.logger, isInCharge: isInCharge)
+            logger: configuration.logger, skips: { _ in !configuration.appliesLifecycleRules })
+        let coordinator = Coordinator(engine, logger: configuration.logger)
         self.coordinator = coordinator
-        retention = Task {
-            async let coordinating: Void = coordinator.run()
-            async let expiring: Void = lifecycle.run(on: engine)
-            await changes.run(on: engine)
-            _ = await (expiring, coordinating)
-        }
+        workers = coordinator.startWorkers(configuration, lifecycle: lifecycle)
         closeEngine = close
     }
 
     deinit {
         guard closing.withLock({ $0 == nil }) else { return }
         let lock = lock.withLock { $0 }
-        Task { [retention, exporter, closeEngine] in
-            await Self.shutDown(retention, exporter, closeEngine)
+        Task { [workers, exporter, closeEngine] in
+            await Self.shutDown(workers, exporter, closeEngine)
             withExtendedLifetime(lock) {}
         }
     }
@@ -71,7 +63,7 @@ public final class EngineCore: Sendable {
             let task =
                 closing
                 ?? Task {
-                    await Self.shutDown(retention, exporter, closeEngine)
+                    await Self.shutDown(workers, exporter, closeEngine)
                     lock.withLock { $0 = nil }
                 }
             closing = task
@@ -81,10 +73,9 @@ public final class EngineCore: Sendable {
     }
 
     private static func shutDown(
-        _ retention: Task<Void, Never>, _ exporter: BackupExporter, _ closeEngine: @Sendable () async -> Void
+        _ workers: WorkerGroup, _ exporter: BackupExporter, _ closeEngine: @Sendable () async -> Void
     ) async {
-        retention.cancel()
-        await retention.value
+        workers.cancel()
         await exporter.close()
         await closeEngine()
     }

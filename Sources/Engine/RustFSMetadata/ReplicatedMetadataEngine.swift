@@ -1,5 +1,5 @@
-import Backup
 import Addresses
+import Backup
 import Engines
 import MetadataState
 import NIOCore
@@ -39,7 +39,7 @@ public struct ReplicatedMetadataEngine: MetadataEngine {
             let lock = try await NIOThreadPool.singleton.runIfActive { try EngineOpening.lock(configuration) }
             let cluster = try await Admission(configuration).admit(configured)
             let engine = try await EngineOpening.replicated(configuration, cluster)
-            core = EngineCore(engine, configuration, lock, isInCharge: { engine.node.isLeader }) {
+            core = EngineCore(engine, configuration, lock) {
                 await Admission(configuration).leaveIfReader(engine)
                 await engine.close()
             }

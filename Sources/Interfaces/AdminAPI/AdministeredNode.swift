@@ -44,8 +44,6 @@ package struct AdministeredNode: Sendable {
     var administrator: Administrator { Administrator(coordinator) }
     /// Nil on a single node.
     var replicated: ReplicatedEngine? { engine as? ReplicatedEngine }
-    /// Whether this node does the work that one node does for all.
-    var isInCharge: Bool { replicated?.node.isLeader ?? true }
 
     func read<Value: Sendable>(
         _ options: ReadOptions = .linearizable, _ body: @escaping @Sendable (Reader) throws(MetadataReadError) -> Value

@@ -17,6 +17,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     private let target: any EventTarget
     private let notifier: Notifier<Engine>
+    private let context: WorkerContext
     private var rules: Subscriptions
     /// 0: there has been no change yet.
     private var history: UInt64
@@ -29,8 +30,8 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     private var engine: Engine { notifier.engine }
 
-    init(_ target: any EventTarget, _ notifier: Notifier<Engine>) async throws(EngineError) {
-        (self.target, self.notifier) = (target, notifier)
+    init(_ target: any EventTarget, _ notifier: Notifier<Engine>, _ context: WorkerContext) async throws(EngineError) {
+        (self.target, self.notifier, self.context) = (target, notifier, context)
         rules = Subscriptions(of: target.arn, copies: notifier.copies)
         // With it, all that the node before has written is here.
         history = try await notifier.engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .linearizable)).history
@@ -49,7 +50,7 @@ struct Delivery<Engine: CoordinatedEngine> {
     /// Looks at the next changes, tells the target of those that it is to hear of, or waits for some.
     ///
     /// - Throws: what the engine throws. Begin anew then.
-    mutating func step() async throws(EngineError) {
+    mutating func step() async throws(EngineError) -> Worker.Next {
         try await rules.renew(engine)
         guard !rules.names.isEmpty, history != 0 else { return try await rest() }
         if position == nil, let start = rules.start(in: history), start > 0 {
@@ -61,21 +62,27 @@ struct Delivery<Engine: CoordinatedEngine> {
         let end = areNewest ? page.end : min(page.end, CommitPosition(index: rules.index, offset: .max))
         guard try await deliver(page.changes.filter { $0.position <= end }) else { return try await noteDelay() }
         position = max(end, position ?? end)
+        context.succeed()
         await saveIfDue()
         if page.isLast, areNewest {
             notifier.figures.change(target.name) { $0.waitingSince = nil }
+            context.markIdle()
             await engine.awaitChange(after: page.end.index, milliseconds: Self.waitMilliseconds)
         }
+        return .again
     }
 
     /// No bucket names the target.
-    private mutating func rest() async throws(EngineError) {
+    private mutating func rest() async throws(EngineError) -> Worker.Next {
         notifier.figures.change(target.name) { $0.waitingSince = nil }
         if saved != nil { try await engine.write(SetCursor(name: cursorName, position: nil)) }
         (saved, position, savedAt) = (nil, nil, nil)
         let feed = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .eventual))
         if history == 0 { history = feed.history }
+        context.succeed()
+        context.markIdle()
         await engine.awaitChange(after: feed.end.index, milliseconds: Self.waitMilliseconds)
+        return .again
     }
 
     /// What is gone by now is passed over.
@@ -114,7 +121,7 @@ struct Delivery<Engine: CoordinatedEngine> {
             guard isFull || place == changes.count - 1, !records.isEmpty else { continue }
             notifier.figures.change(target.name) { $0.waitingSince = first }
             // Another node may have taken over meanwhile.
-            guard notifier.isInCharge(), await send(records) else { return false }
+            guard engine.isInCharge, await send(records) else { return false }
             (position, doneCount) = (change.position, place + 1)
             (records, first) = ([], nil)
         }
@@ -125,6 +132,7 @@ struct Delivery<Engine: CoordinatedEngine> {
     private mutating func send(_ records: [EventMessage.Record]) async -> Bool {
         do throws(DeliveryProblem) { try await target.take(EventMessage(records).bytes) } catch {
             notifier.figures.change(target.name) { $0.failureCount += 1 }
+            context.fail("\(error)")
             if retryPause == Self.retryPauseMin {
                 notifier.logger.warning(
                     "A notification target is not accepting events; delivery will be retried",
@@ -137,17 +145,18 @@ struct Delivery<Engine: CoordinatedEngine> {
         }
         retryPause = Self.retryPauseMin
         hasDelivered = true
+        context.advance(by: records.count)
         notifier.figures.change(target.name) { $0.deliveredCount += UInt64(records.count) }
         return true
     }
 
-    /// Waits until the next try, longer each time.
-    private mutating func noteDelay() async throws(EngineError) {
+    /// The wait grows with each of the target's failures, but not with the engine's.
+    private mutating func noteDelay() async throws(EngineError) -> Worker.Next {
         let oldest = try await engine.listChanges(ListChanges(after: nil, maxChanges: 1, read: .eventual)).changes.first
         notifier.figures.change(target.name) { $0.keptSince = oldest?.record.timestamp }
         await saveIfDue()
-        try? await Task.sleep(for: retryPause)
-        retryPause = min(retryPause * 2, Self.retryPauseMax)
+        defer { retryPause = min(retryPause * 2, Self.retryPauseMax) }
+        return .wait(retryPause)
     }
 
     // MARK: The position
@@ -155,8 +164,8 @@ struct Delivery<Engine: CoordinatedEngine> {
     private mutating func saveIfDue() async {
         guard let position, position != saved else { return }
         let pause = hasDelivered ? Self.savePause : Self.idleSavePause
-        if let savedAt, savedAt.duration(to: .now) < pause { return }
-        savedAt = .now
+        if let savedAt, savedAt.duration(to: context.clock.now) < pause { return }
+        savedAt = context.clock.now
         // If it fails, it is tried again. Until then a change of the leader repeats more.
         do throws(EngineError) { try await engine.write(SetCursor(name: cursorName, position: position)) } catch {
             return
@@ -164,11 +173,10 @@ struct Delivery<Engine: CoordinatedEngine> {
         (saved, hasDelivered) = (position, false)
     }
 
-    /// The node stops. Nobody waits for the position: without a quorum that could take long.
-    func leave() {
+    /// Saves the position when the node stops, so that the next leader repeats no events.
+    func leave() async {
         guard let position, hasDelivered else { return }
-        let request = SetCursor(name: cursorName, position: position)
-        Task { [engine] in try? await engine.write(request) }
+        try? await engine.write(SetCursor(name: cursorName, position: position))
     }
 }
 

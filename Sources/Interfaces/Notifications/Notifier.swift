@@ -7,59 +7,45 @@ import MetadataState
 /// Each target is served by itself, in the order of the log, one message after the other. Its position in the change feed is replicated
 /// every few seconds. So another node goes on where this one ends, and repeats what was delivered since.
 package struct Notifier<Engine: CoordinatedEngine>: Sendable {
-    /// In which a node notices that it is in charge.
+    /// How often to check for leadership.
     private static var pollPause: Duration { .milliseconds(200) }
 
     let engine: Engine
     let region: String
     let copies: BucketCopies
     let figures: DeliveryFigures
-    /// One node at a time should be, or targets hear of changes twice.
-    let isInCharge: @Sendable () -> Bool
     let logger: Logger
 
     package init(
-        engine: Engine, region: String, copies: BucketCopies, figures: DeliveryFigures, logger: Logger,
-        isInCharge: @escaping @Sendable () -> Bool
+        engine: Engine, region: String, copies: BucketCopies, figures: DeliveryFigures, logger: Logger
     ) {
         (self.engine, self.region, self.figures, self.logger) = (engine, region, figures, logger)
-        (self.copies, self.isInCharge) = (copies, isInCharge)
+        self.copies = copies
     }
 
-    /// Until the task is cancelled.
-    package func run(_ targets: [any EventTarget]) async {
-        await withDiscardingTaskGroup { group in
-            for target in targets {
-                // Metrics name it from the beginning on.
-                figures.change(target.name) { _ in }
-                group.addTask { await serve(target) }
+    package func worker(for target: any EventTarget) -> Worker {
+        // The metrics list the target before its first event.
+        figures.change(target.name) { _ in }
+        let schedule = WorkerSchedule(every: Self.pollPause, on: .leader)
+        return Worker("notifications/\(target.name)", schedule, unit: "events", state: Delivery<Engine>?.none) {
+            delivery, context in
+            do throws(EngineError) {
+                if delivery == nil { delivery = try await Delivery(target, self, context) }
+                return try await delivery?.step() ?? .idle
+            } catch {
+                end(&delivery, to: target)
+                // A new cluster has no change feed in its first second.
+                if error == .olderMembers { return .idle }
+                throw error
             }
+        } standBy: { delivery in
+            end(&delivery, to: target)
+        } stop: { delivery in
+            await delivery?.leave()
         }
     }
 
-    private func serve(_ target: any EventTarget) async {
-        var isFailing = false
-        while !Task.isCancelled {
-            if isInCharge() {
-                do throws(EngineError) {
-                    var delivery = try await Delivery(target, self)
-                    while !Task.isCancelled, isInCharge() {
-                        try await delivery.step()
-                        isFailing = false
-                    }
-                    if Task.isCancelled { delivery.leave() }
-                } catch {
-                    // Without a quorum it may go on for long. A new cluster keeps changes a second after its start.
-                    if !isFailing, !Task.isCancelled, error != .olderMembers {
-                        logger.warning(
-                            "Failed to read the change feed for notifications; retrying",
-                            metadata: ["target": "\(target.name)", "reason": "\(error)"])
-                    }
-                    isFailing = true
-                }
-                figures.change(target.name) { $0.waitingSince = nil }
-            }
-            try? await Task.sleep(for: Self.pollPause)
-        }
+    private func end(_ delivery: inout Delivery<Engine>?, to target: any EventTarget) {
+        if delivery.take() != nil { figures.change(target.name) { $0.waitingSince = nil } }
     }
 }

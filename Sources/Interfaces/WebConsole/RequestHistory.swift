@@ -1,3 +1,4 @@
+package import Engines
 import S3API
 import Synchronization
 package import Telemetry
@@ -50,12 +51,13 @@ package final class RequestHistory: Sendable {
     /// The oldest first. - Parameter time: in seconds since 1970.
     package func points(after time: Int) -> [Point] { state.withLock { $0.points.filter { $0.time > time } } }
 
-    /// Until it is cancelled.
-    package func run() async {
-        var last = ContinuousClock.now
-        while (try? await Task.sleep(for: .seconds(Self.stepSeconds))) != nil {
-            look(at: Int(LineLogHandler.wallClock() / 1000), seconds: (.now - last) / .seconds(1))
-            last = .now
+    package var worker: Worker {
+        let schedule = WorkerSchedule(every: .seconds(Self.stepSeconds))
+        return Worker("request-history", schedule, state: ContinuousClock.Instant?.none) { [self] last, context in
+            let now = context.clock.now
+            if let last { look(at: Int(LineLogHandler.wallClock() / 1000), seconds: (now - last) / .seconds(1)) }
+            last = now
+            return .idle
         }
     }
 

@@ -31,8 +31,6 @@ protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
     func fault() async -> EngineStop?
     /// Restores snapshots; nil where there is no cluster.
     var restoring: SnapshotRestorer? { get }
-    /// Whether this node does what one node does for all.
-    var isInCharge: Bool { get }
     /// Figures of the key-value store, for metrics.
     var storeFigures: [KeyValueStoreStatistic] { get }
     /// Finishes the writes that wait, and closes the stores.
@@ -50,7 +48,6 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     /// It stays empty if the configuration turns it off.
     let gate: TenantGate
 
-    private let keyUpkeep: Task<Void, Never>
     private let hashingThreads: NIOThreadPool
 
     /// - Parameters:
@@ -89,7 +86,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         service.masterSecrets = masterSecrets
         service.allowsCustomerKeysWithoutTLS = configuration.encryption.allowsCustomerKeysWithoutTLS
         service.lifecycleDay = LifecycleDay(milliseconds: 1000 * UInt64(configuration.lifecycle.daySeconds))
-        coordinator = Coordinator(engine, logger: logger) { engine.isInCharge }
+        coordinator = Coordinator(engine, logger: logger)
         service.webIdentities = WebIdentities(configuration.openID, logger: logger)
         service.notificationTargets = EventTargets(configuration)
         if let replication = configuration.metadata.replication { service.readConsistency = ReadLevel(replication) }
@@ -97,12 +94,12 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             engine: engine, accounts: service.credentials, sealer: SecretSealer(masterSecrets: masterSecrets))
         let keys = KeyManager(configuration.encryption, sealingKeys: sealingKeys, logger: logger)
         self.keys = keys
-        keyUpkeep = Task { await keys.run() }
+        engine.workers.start([keys.worker])
         // In a bucket that is read through, an expired object would come back from the source.
         let (isEnabled, readThrough) = (configuration.lifecycle.isEnabled, configuration.readThrough?.buckets ?? [])
         lifecycle = LifecycleWorker(
             day: service.lifecycleDay, logger: logger, skips: { !isEnabled || readThrough.contains($0) },
-            checkKey: { await keys.problem(with: $0) }, isInCharge: { engine.isInCharge })
+            checkKey: { await keys.problem(with: $0) })
         metrics.registerKeys(keys)
         metrics.registerOutsideStores(coordinator)
         s3Handler = S3Service(
@@ -114,7 +111,6 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     }
 
     func close() async {
-        keyUpkeep.cancel()
         await exporter.close()
         await engine.close()
         try? await hashingThreads.shutdownGracefully()

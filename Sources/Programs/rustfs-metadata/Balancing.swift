@@ -1,3 +1,4 @@
+import Engines
 import Fairness
 import GRPCServer
 import HTTP1Server
@@ -17,21 +18,20 @@ struct Balancing<Engine: ServedEngine>: Sendable {
     let logger: Logger
     let isStopping: @Sendable () -> Bool
 
-    /// Runs until it is cancelled.
-    func run() async {
-        var wasDraining = false
-        var toldAt = ContinuousClock.now
-        repeat {
+    var worker: Worker {
+        let first = (isDraining: false, time: engine.workers.clock.now)
+        return Worker("balancing", WorkerSchedule(every: Self.interval), state: first) { told, context in
             gate.setWeights(engine.tenantWeights)
             let isDraining = await engine.isDraining() || isStopping()
-            let hasChanged = isDraining != wasDraining
-            guard hasChanged || isDraining && ContinuousClock.now - toldAt >= Self.reminderInterval else { continue }
+            let hasChanged = isDraining != told.isDraining
+            guard hasChanged || isDraining && context.clock.now - told.time >= Self.reminderInterval else { return .idle }
             if hasChanged { logger.notice(isDraining ? "The node is draining" : "The node is no longer draining") }
             grpc?.health.setAll(isDraining ? .notServing : .serving)
             grpc?.server.setDraining(isDraining)
             s3.setDraining(isDraining)
-            (wasDraining, toldAt) = (isDraining, ContinuousClock.now)
-        } while (try? await Task.sleep(for: Self.interval)) != nil
+            told = (isDraining, context.clock.now)
+            return .idle
+        }
     }
 }
 

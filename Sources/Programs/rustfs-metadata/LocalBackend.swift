@@ -20,7 +20,5 @@ extension LocalEngine: ServedEngine {
 
     var restoring: SnapshotRestorer? { nil }
 
-    var isInCharge: Bool { true }
-
     var storeFigures: [KeyValueStoreStatistic] { status().storeFigures }
 }

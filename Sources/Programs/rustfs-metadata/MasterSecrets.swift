@@ -36,29 +36,24 @@ enum MasterSecrets {
         return [secret]
     }
 
-    /// Has the present one open the secret keys of users. Returns when it does, when none of this node's does, or cancelled.
-    static func takeOver(_ store: IAMStore<some ObjectEngine>, _ logger: Logger) async {
-        while !Task.isCancelled {
-            do throws(IAMError) {
-                if try await store.renewSealingKey() {
-                    logger.notice("The secret keys of users can now be decrypted with the current master key")
-                }
-                return
-            } catch {
-                // `watch` logs it.
-                if error == .masterKeyMissing { return }
+    /// Has the present one open the secret keys of users, if any of this node's secrets does.
+    static func takeOver(_ store: IAMStore<some ObjectEngine>, _ logger: Logger) async throws(IAMError) {
+        do throws(IAMError) {
+            if try await store.renewSealingKey() {
+                logger.notice("The secret keys of users can now be decrypted with the current master key")
             }
-            // A cluster that starts has no leader yet.
-            try? await Task.sleep(for: .seconds(1))
+        } catch {
+            // The worker below logs a missing key.
+            if error != .masterKeyMissing { throw error }
         }
     }
 
-    /// Makes a missing master key known to the log, the metrics and the cluster, until it is cancelled. A restore or another node can
+    /// Makes a missing master key known to the log, the metrics and the cluster. A restore or another node can
     /// change the key of the state at any time.
-    static func watch(
+    static func worker(
         _ store: IAMStore<some ObjectEngine>, of engine: some ServedEngine, _ metrics: PrometheusMetricsFactory,
         _ logger: Logger
-    ) async {
+    ) -> Worker {
         metrics.registerCollector {
             [
                 .gauge(
@@ -67,8 +62,7 @@ enum MasterSecrets {
                     store.isMasterKeyMissing ? 1 : 0)
             ]
         }
-        var wasMissing = false
-        while !Task.isCancelled {
+        return Worker("master-key", WorkerSchedule(every: .seconds(1)), state: false) { wasMissing, _ in
             if store.isMasterKeyMissing != wasMissing {
                 wasMissing.toggle()
                 (engine as? ReplicatedEngine)?.node.report(isMasterKeyMissing: wasMissing)
@@ -79,7 +73,7 @@ enum MasterSecrets {
                     logger.notice("The master key is no longer missing")
                 }
             }
-            try? await Task.sleep(for: .seconds(1))
+            return .idle
         }
     }
 }

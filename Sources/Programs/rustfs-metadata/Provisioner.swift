@@ -46,8 +46,6 @@ struct Provisioner: AccessCaller {
         }
     }
 
-    private static let pauses = (first: Duration.seconds(1), longest: Duration.seconds(30))
-
     let wanted: ServerConfiguration.Bootstrap
     /// Of the buckets: the root account.
     let owner: Owner
@@ -57,17 +55,25 @@ struct Provisioner: AccessCaller {
     let engine: any ServedEngine
     let logger: Logger
 
-    /// Returns when nothing is left to do, or cancelled.
-    func run() async {
-        guard !wanted.isEmpty else { return }
-        var pause = Self.pauses.first
-        while !Task.isCancelled {
-            do throws(AdminError) { return try await createAll() } catch {
-                logger.warning(
-                    "Bootstrap is delayed and will retry", metadata: ["reason": "\(error.message)", "pause": "\(pause)"])
+    /// Takes over the master key first, because it seals the secret keys of new users.
+    func worker(_ store: IAMStore<some ObjectEngine>) -> Worker {
+        let schedule = WorkerSchedule(every: .seconds(1), retry: Duration.seconds(1)...Duration.seconds(30))
+        return Worker("bootstrap", schedule, state: false) { hasKey, context in
+            if !hasKey {
+                do throws(IAMError) { try await MasterSecrets.takeOver(store, logger) } catch {
+                    // A cluster that starts has no leader yet, which is no reason to warn or to back off.
+                    context.fail(error.message)
+                    return .idle
+                }
+                hasKey = true
+                context.succeed()
             }
-            try? await Task.sleep(for: pause)
-            pause = min(pause * 2, Self.pauses.longest)
+            do throws(AdminError) { if !wanted.isEmpty { try await createAll() } } catch {
+                logger.warning("Bootstrap is delayed and will retry", metadata: ["reason": "\(error.message)"])
+                context.fail(error.message)
+                return .retry
+            }
+            return .finished
         }
     }
 

@@ -22,7 +22,5 @@ extension ReplicatedEngine: ServedEngine {
 
     var restoring: SnapshotRestorer? { restorer }
 
-    var isInCharge: Bool { node.isLeader }
-
     var storeFigures: [KeyValueStoreStatistic] { node.storeFigures }
 }

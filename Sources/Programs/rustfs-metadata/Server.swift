@@ -191,51 +191,41 @@ private struct Node: Service {
             let consoleAddresses = if let console { try await start(console, "Console") } else { adminAddresses }
             let grpcAddresses = if let grpc { try await startGRPC(grpc.server) } else { [SocketAddress]() }
             let hangups = await UnixSignalsSequence(trapping: .sighup)
-            let renewal = Task { await renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups) }
-            let sampling = Task { await history.run() }
-            let watch = Task { await watchCertificates() }
-            let bootstrap = Provisioner(
-                wanted: configuration.bootstrap, owner: configuration.s3.owners[0],
-                objectOwnership: ObjectOwnership(configuration.s3.objectOwnership), access: access,
-                notes: backend.s3Handler.iam, engine: backend.engine,
-                logger: logger)
-            let creation = Task {
-                await MasterSecrets.takeOver(backend.s3Handler.iam, logger)
-                await bootstrap.run()
-            }
-            let keyWatch = Task { await MasterSecrets.watch(backend.s3Handler.iam, of: backend.engine, server.metrics, logger) }
-            let supplyWatch = Task {
-                guard let engine = backend.engine as? ReplicatedEngine else { return }
-                await SupplyWatch(engine: engine, keys: backend.keys, logger: logger).run()
-            }
-            let retention = Task {
-                await ChangeRetention(engineConfiguration) { backend.engine.isInCharge }.run(on: backend.engine)
-            }
-            let expiry = Task { await backend.lifecycle.run(on: backend.engine) }
-            let coordination = Task { await backend.coordinator.run() }
-            let deliveries = DeliveryFigures()
-            server.metrics.registerNotifications(deliveries)
-            let notifier = Notifier(
-                engine: backend.engine, region: configuration.s3.region, copies: copies, figures: deliveries, logger: logger
-            ) { backend.engine.isInCharge }
-            let notification = Task { await notifier.run(EventTargets(configuration).all) }
-            defer {
-                for task in [
-                    sampling, retention, expiry, coordination, notification, creation, keyWatch, supplyWatch, renewal, watch,
-                ] {
-                    task.cancel()
-                }
-            }
+            // Leaving this scope cancels it and waits for it.
+            async let _: Void = renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups)
+            let engineWorkers = backend.coordinator.startWorkers(engineConfiguration, lifecycle: backend.lifecycle)
             status.setServing(true)
             let balancing = Balancing(
                 engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
                 isStopping: { !status.isServing })
-            let steering = Task { await balancing.run() }
-            defer { steering.cancel() }
+            let serverWorkers = backend.engine.workers.start(
+                [history.worker, balancing.worker] + workers(backend, access, copies))
+            // They wind down while the last requests finish. The engine waits for them when it closes.
+            defer { for group in [engineWorkers, serverWorkers] { group.cancel() } }
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
             await recovery.watch(backend.engine)
             await drain(status)
         }
+    }
+
+    /// The workers that the library does not have.
+    private func workers(
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, _ access: any AccessAdministration, _ copies: BucketCopies
+    ) -> [Worker] {
+        let (engine, iam) = (backend.engine, backend.s3Handler.iam)
+        let bootstrap = Provisioner(
+            wanted: configuration.bootstrap, owner: configuration.s3.owners[0],
+            objectOwnership: ObjectOwnership(configuration.s3.objectOwnership), access: access, notes: iam, engine: engine,
+            logger: logger)
+        let deliveries = DeliveryFigures()
+        server.metrics.registerNotifications(deliveries)
+        let notifier = Notifier(
+            engine: engine, region: configuration.s3.region, copies: copies, figures: deliveries, logger: logger)
+        var workers = [certificateWorker, bootstrap.worker(iam), MasterSecrets.worker(iam, of: engine, server.metrics, logger)]
+        if let engine = engine as? ReplicatedEngine {
+            workers += SupplyWatch(engine: engine, keys: backend.keys, logger: logger).workers
+        }
+        return workers + EventTargets(configuration).all.map(notifier.worker)
     }
 
     /// Keeps serving while load balancers notice that the node is not ready. A node that restarts itself cannot serve anyway.
@@ -310,8 +300,11 @@ private struct Node: Service {
     }
 
     /// A node may run for longer than its certificates are valid.
-    private func watchCertificates() async {
-        while (try? await Task.sleep(for: .seconds(86_400))) != nil { await warnOfCertificates() }
+    private var certificateWorker: Worker {
+        Worker("certificates", WorkerSchedule(every: .seconds(86_400), delay: .seconds(86_400))) { _ in
+            await warnOfCertificates()
+            return .idle
+        }
     }
 
     private func warnOfCertificates() async {

@@ -16,53 +16,57 @@ struct SupplyWatch: Sendable {
     let keys: KeyManager
     let logger: Logger
 
-    /// Returns when it is cancelled.
-    func run() async {
-        async let stores: Void = watchStores()
-        await watchKeys()
-        await stores
+    private struct KeySearch {
+        var audit: KeyAudit
+        var leaderSamples: [WrappedKey] = []
+        var attemptsLeft = SupplyWatch.attemptCountMax
+        var callAt: ContinuousClock.Instant
+        var logged: Set<KeyVersion> = []
     }
 
-    private func watchStores() async {
-        repeat {
+    var workers: [Worker] { [storeWorker, keyWorker] }
+
+    private var storeWorker: Worker {
+        Worker("takeover-stores", WorkerSchedule(every: .seconds(1))) { _ in
             engine.node.report(lacksOutsideStore: !engine.outside.missingStores().isEmpty)
             engine.node.report(engine.outside.isNeededStoreFailing ? .storeAccess : [], among: .storeAccess)
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+            return .idle
+        }
     }
 
-    private func watchKeys() async {
-        var check = KeyAudit(keys)
-        var leaderSamples: [WrappedKey] = []
-        var (attemptsLeft, callAt) = (Self.attemptCountMax, ContinuousClock.now)
-        var logged: Set<KeyVersion> = []
-        repeat {
-            guard let isNeeded = await engine.needsKeyCheck() else { continue }
+    private var keyWorker: Worker {
+        let first = KeySearch(audit: KeyAudit(keys), callAt: engine.workers.clock.now)
+        return Worker("takeover-keys", WorkerSchedule(every: .seconds(1)), state: first) { search, context in
+            guard let isNeeded = await engine.needsKeyCheck() else { return .idle }
             guard isNeeded else {
                 engine.offer(keySamples: nil)
                 engine.node.report([], among: [.keys, .check])
-                continue
+                return .idle
             }
             let status = await engine.node.status()
             if status.role == .leader {
-                (leaderSamples, attemptsLeft) = ([], 0)
-            } else if status.leader != nil, status.version >= ClusterVersion.takeover.rawValue, .now >= callAt {
-                attemptsLeft = max(0, attemptsLeft - 1)
+                (search.leaderSamples, search.attemptsLeft) = ([], 0)
+            } else if status.leader != nil, status.version >= ClusterVersion.takeover.rawValue,
+                context.clock.now >= search.callAt
+            {
+                search.attemptsLeft = max(0, search.attemptsLeft - 1)
                 if let bytes = await engine.leadersKeySamples(), let answer = try? KeySamples(document: bytes) {
-                    (leaderSamples, attemptsLeft) = (answer.keys, 0)
+                    (search.leaderSamples, search.attemptsLeft) = (answer.keys, 0)
                 }
-                if attemptsLeft == 0 { callAt = .now + Self.callPause }
+                if search.attemptsLeft == 0 { search.callAt = context.clock.now + Self.callPause }
             }
-            await check.search(engine, applied: status.applied.index)
-            let verdict = await check.verdict(leaderSamples: leaderSamples)
-            if Task.isCancelled { return }
+            await search.audit.search(engine, applied: status.applied.index)
+            let verdict = await search.audit.verdict(leaderSamples: search.leaderSamples)
+            if Task.isCancelled { return .notDue }
             engine.offer(keySamples: KeySamples(verdict.samples).encode())
-            let awaitsLeader = attemptsLeft > 0 && status.version >= ClusterVersion.takeover.rawValue
+            let awaitsLeader = search.attemptsLeft > 0 && status.version >= ClusterVersion.takeover.rawValue
             engine.node.report(Lacks(verdict).union(awaitsLeader ? .check : []), among: [.keys, .check])
             let missing = verdict.leaderKeys.union(verdict.objectKeys)
-            for key in missing.subtracting(exchange(&logged, with: missing)) {
+            for key in missing.subtracting(exchange(&search.logged, with: missing)) {
                 logger.warning("This node lacks an encryption key that the cluster uses", metadata: ["key": "\(key)"])
             }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+            return .idle
+        }
     }
 }
 

@@ -1,4 +1,3 @@
-package import Logging
 package import MetadataState
 import Synchronization
 
@@ -9,9 +8,8 @@ package final class LeaseService: Sendable {
     private static let pause = Duration.milliseconds(25)
 
     private let engine: any CoordinatedEngine
-    private let logger: Logger
-    private let isInCharge: @Sendable () -> Bool
-    private let start = ContinuousClock.now
+    private let clock: any WorkerClock
+    private let start: ContinuousClock.Instant
     /// Locked while it reads, so event loops must not touch it.
     private let keeper = Mutex<LeaseKeeper?>(nil)
     /// In which the keeper began.
@@ -20,14 +18,14 @@ package final class LeaseService: Sendable {
     private let inquiries = LeaseQueue(pause: .zero)
     private let renewals = Atomic<Int>(0)
 
-    package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
-        (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
+    package init(_ engine: any CoordinatedEngine) {
+        (self.engine, clock, start) = (engine, engine.workers.clock, engine.workers.clock.now)
     }
 
     /// The keep-alives that this node has taken.
     package var keepAliveCount: Int { renewals.load(ordering: .relaxed) }
 
-    private var now: UInt64 { UInt64(start.duration(to: .now) / .milliseconds(1)) }
+    private var now: UInt64 { UInt64(start.duration(to: clock.now) / .milliseconds(1)) }
 
     // MARK: Any node
 
@@ -62,7 +60,7 @@ package final class LeaseService: Sendable {
     private func ask(_ question: LeaseQuestion) async -> LeaseQueue.Outcome {
         let end = ContinuousClock.now + Self.timeout
         while ContinuousClock.now < end {
-            let answer = await isInCharge() ? answer(question) : engine.leaderLink?.ask(question)
+            let answer = await engine.isInCharge ? answer(question) : engine.leaderLink?.ask(question)
             if let answer, answer.times.count == question.leases.count { return .success(answer.times) }
             do throws(EngineError) { _ = try engine.publication.view() } catch { return .failure(error) }
             try? await Task.sleep(for: Self.pause)
@@ -75,7 +73,7 @@ package final class LeaseService: Sendable {
     private var term: UInt64 { engine.leaderLink?.leaderTerm ?? 0 }
 
     /// A node that is elected again starts a new epoch too, because nobody could renew a lease while there was no leader.
-    private var isKeeping: Bool { isInCharge() && term == keeperTerm.load(ordering: .relaxed) }
+    private var isKeeping: Bool { engine.isInCharge && term == keeperTerm.load(ordering: .relaxed) }
 
     private func answer(_ question: LeaseQuestion) async -> LeaseAnswer? {
         let found = try? await engine.scan(.linearizable) {
@@ -107,21 +105,25 @@ package final class LeaseService: Sendable {
         return partial
     }
 
-    /// Returns when cancelled.
-    package func run() async {
-        engine.leaderLink?.answerQuestions { [self] in isInCharge() ? await answer($0) : nil }
-        defer { engine.leaderLink?.answerQuestions(with: nil) }
-        var hasFailed = false
-        while !Task.isCancelled {
-            do throws(EngineError) {
-                if isInCharge(), try await hasLeases() { try await keep() }
-                hasFailed = false
-            } catch {
-                if !Task.isCancelled, isInCharge(), !exchange(&hasFailed, with: true) {
-                    logger.warning("Leases cannot expire at the moment; will retry", metadata: ["error": "\(error)"])
-                }
+    /// From now until the worker stops, this node also answers the other nodes' questions.
+    package func makeWorker() -> Worker {
+        engine.leaderLink?.answerQuestions { [self] in engine.isInCharge ? await answer($0) : nil }
+        return Worker("lease-expiry", WorkerSchedule(every: .milliseconds(100), on: .leader), state: false) {
+            [self] hasEpoch, context in
+            if !hasEpoch {
+                guard try await hasLeases() else { return .idle }
+                try await beginEpoch()
+                hasEpoch = true
             }
-            try? await Task.sleep(for: .milliseconds(100))
+            var next: Worker.Next?
+            defer { if next == nil { endEpoch(&hasEpoch) } }
+            next = try await keep(context)
+            return next ?? .idle
+        } standBy: { [self] hasEpoch in
+            endEpoch(&hasEpoch)
+        } stop: { [self] hasEpoch in
+            endEpoch(&hasEpoch)
+            engine.leaderLink?.answerQuestions(with: nil)
         }
     }
 
@@ -132,29 +134,36 @@ package final class LeaseService: Sendable {
         }
     }
 
-    /// One epoch.
-    private func keep() async throws(EngineError) {
+    private func beginEpoch() async throws(EngineError) {
         keeperTerm.store(term, ordering: .relaxed)
         let epoch = try await engine.writeUntilCancelled(ClaimLeases())
         keeper.withLock { $0 = LeaseKeeper(epoch: epoch, now: now) }
-        defer { keeper.withLock { $0 = nil } }
-        while !Task.isCancelled, isKeeping {
-            let step = try await engine.scan(.eventual) { [self] reader throws(MetadataReadError) in
-                try keeper.withLock { keeper throws(MetadataReadError) in
-                    try keeper?.step(reader.metadata, now: now) ?? .deposed
-                }
+    }
+
+    private func endEpoch(_ hasEpoch: inout Bool) {
+        if exchange(&hasEpoch, with: false) { keeper.withLock { $0 = nil } }
+    }
+
+    /// - Returns: nil if the epoch is over. An error ends it too.
+    private func keep(_ context: WorkerContext) async throws(EngineError) -> Worker.Next? {
+        guard isKeeping else { return nil }
+        let step = try await engine.scan(.eventual) { [self] reader throws(MetadataReadError) in
+            try keeper.withLock { keeper throws(MetadataReadError) in
+                try keeper?.step(reader.metadata, now: now) ?? .deposed
             }
-            switch step {
-            case .rest: try? await Task.sleep(for: .milliseconds(LeaseKeeper.slotMilliseconds))
-            case .again: continue
-            case .write(let request):
-                do throws(EngineError) { try await engine.writeUntilCancelled(request) } catch {
-                    // Keep-alives need no space, but a new epoch would.
-                    guard error.code == .noSpace else { throw error }
-                    try? await Task.sleep(for: .milliseconds(100))
-                }
-            case .deposed: return
+        }
+        switch step {
+        case .rest: return .wait(.milliseconds(LeaseKeeper.slotMilliseconds))
+        case .again: return .again
+        case .write(let request):
+            do throws(EngineError) { try await engine.writeUntilCancelled(request) } catch {
+                // Keep-alives need no space, but a new epoch would.
+                guard error.code == .noSpace else { throw error }
+                context.fail("\(error)")
+                return .retry
             }
+            return .again
+        case .deposed: return nil
         }
     }
 }

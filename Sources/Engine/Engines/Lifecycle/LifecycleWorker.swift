@@ -19,6 +19,13 @@ package final class LifecycleWorker: Sendable {
         package var keptScanCountPeak = 0
     }
 
+    /// What one round of turns leaves for the next.
+    private struct Round {
+        var stateID: UInt64
+        var scans: [String: LifecycleScan] = [:]
+        var wasClockOff = false
+    }
+
     /// How often it looks for work, and how long a bucket's turn lasts, so that a large bucket delays no other.
     private let turn: Duration
     /// Scans that are kept between turns, each with its bucket's rules. The others resume from their stored progress.
@@ -36,7 +43,6 @@ package final class LifecycleWorker: Sendable {
 
     package let day: LifecycleDay
     private let logger: Logger
-    private let isInCharge: @Sendable () -> Bool
     private let skips: @Sendable (String) -> Bool
     private let checkKey: KeyCheck
     private let counted = Mutex(Figures())
@@ -49,35 +55,34 @@ package final class LifecycleWorker: Sendable {
     /// - Parameter skips: the buckets that this node must leave alone.
     package init(
         day: LifecycleDay = .real, logger: Logger, skips: @escaping @Sendable (String) -> Bool = { _ in false },
-        checkKey: @escaping KeyCheck = { _ in nil }, turn: Duration = .seconds(1), keptScanCountMax: Int = 64,
-        isInCharge: @escaping @Sendable () -> Bool
+        checkKey: @escaping KeyCheck = { _ in nil }, turn: Duration = .seconds(1), keptScanCountMax: Int = 64
     ) {
-        (self.day, self.logger, self.skips, self.checkKey, self.isInCharge) = (day, logger, skips, checkKey, isInCharge)
+        (self.day, self.logger, self.skips, self.checkKey) = (day, logger, skips, checkKey)
         (self.turn, self.keptScanCountMax) = (turn, keptScanCountMax)
     }
 
-    /// Returns when cancelled.
-    package func run(on engine: some CoordinatedEngine) async {
-        var scans: [String: LifecycleScan] = [:]
-        var (stateID, wasClockOff) = (engine.stateID, false)
-        while !Task.isCancelled {
+    /// A step gives each due bucket one turn. Followers run it too, to keep the `TimeMark` in memory.
+    package func worker(on engine: some CoordinatedEngine) -> Worker {
+        Worker("lifecycle", WorkerSchedule(every: turn), unit: "records", state: Round(stateID: engine.stateID)) {
+            [self] round, context in
             // A restored state has its own progress.
-            if exchange(&stateID, with: engine.stateID) != stateID { scans = [:] }
+            var scans = exchange(&round.stateID, with: engine.stateID) == round.stateID ? round.scans : [:]
             var unfinished: [String: LifecycleScan] = [:]
             var hasFailed = false
             func fail(_ error: EngineError) {
-                guard !Task.isCancelled, isInCharge() else { return }
+                guard !Task.isCancelled, engine.isInCharge else { return }
                 hasFailed = true
+                context.fail("\(error)")
                 counted.withLock { $0.failureCount += 1 }
                 logger.warning("A lifecycle pass was interrupted; will retry", metadata: ["error": "\(error)"])
             }
             var due: (names: [String], bucketCount: Int) = ([], 0)
-            do throws(EngineError) { due = try await dueBuckets(engine, &wasClockOff) } catch {
+            do throws(EngineError) { due = try await dueBuckets(engine, &round.wasClockOff) } catch {
                 // An engine that is starting, stopping or without a quorum says so itself.
                 if error.code == .corruption || error.code == .ioError { fail(error) }
             }
-            for name in due.names where !Task.isCancelled && isInCharge() {
-                do throws(EngineError) { unfinished[name] = try await takeTurn(in: name, scans[name], engine) } catch {
+            for name in due.names where !Task.isCancelled && engine.isInCharge {
+                do throws(EngineError) { unfinished[name] = try await takeTurn(in: name, scans[name], engine, context) } catch {
                     // The rules have changed, the bucket is gone, or lifecycle is paused.
                     if ![.accessChanged, .noSuchBucket, .preconditionFailed].contains(error.code) { fail(error) }
                 }
@@ -86,7 +91,8 @@ package final class LifecycleWorker: Sendable {
             scans = unfinished
             counted.withLock { [count = scans.count] in $0.keptScanCountPeak = max($0.keptScanCountPeak, count) }
             let rest: Duration = Self.restPerBucket * due.bucketCount
-            if scans.isEmpty { try? await Task.sleep(for: rest + (hasFailed ? turn * 5 : turn)) }
+            round.scans = scans
+            return scans.isEmpty ? .wait(rest + (hasFailed ? turn * 5 : turn)) : .again
         }
     }
 
@@ -95,7 +101,7 @@ package final class LifecycleWorker: Sendable {
     ) async throws(EngineError) -> (names: [String], bucketCount: Int) {
         let mark = try await engine.read(.eventual) { reader throws(MetadataReadError) in try reader.metadata.timeMark() }
         let (passed, time) = (engine.passed(stored: mark), engine.time)
-        guard let mark, passed > 0, isInCharge() else { return ([], 0) }
+        guard let mark, passed > 0, engine.isInCharge else { return ([], 0) }
         let isClockOff = max(time.now, mark.milliseconds) > passed + Self.clockGapMillisecondsMax
         if isClockOff, !wasClockOff {
             logger.warning(
@@ -159,14 +165,14 @@ package final class LifecycleWorker: Sendable {
 
     /// - Returns: the scan, if the pass is not finished.
     private func takeTurn(
-        in name: String, _ earlier: LifecycleScan?, _ engine: some CoordinatedEngine
+        in name: String, _ earlier: LifecycleScan?, _ engine: some CoordinatedEngine, _ context: WorkerContext
     ) async throws(EngineError) -> LifecycleScan? {
-        let end = ContinuousClock.now + turn
+        let end = context.clock.now + turn
         var (scan, pace) = (earlier, Self.pace.busy)
         var stores = engine.storesByClass
         var expectedIndex = engine.publication.appliedIndex ?? 0
         while !Task.isCancelled {
-            let (start, passed) = (ContinuousClock.now, engine.passedMilliseconds)
+            let (start, passed) = (context.clock.now, engine.passedMilliseconds)
             // With a time that is unknown or has gone back, the rest of the pass would find too little.
             guard passed > 0, passed >= day.start(of: scan?.place.startedMilliseconds ?? 0) else { return nil }
             let step = try await engine.scan(.eventual) {
@@ -192,6 +198,7 @@ package final class LifecycleWorker: Sendable {
                 $0.scannedCount += next.scannedCount - (scan?.scannedCount ?? 0)
                 $0.lockedCount += next.lockedCount - (scan?.lockedCount ?? 0)
             }
+            context.advance(by: next.scannedCount - (scan?.scannedCount ?? 0))
             scan = next
             let isLast = next.isDone || start >= end
             if isLast || !found.isEmpty {
@@ -207,7 +214,7 @@ package final class LifecycleWorker: Sendable {
                     metadata: ["classes": "\(next.strandedClasses.sorted().joined(separator: ", "))"])
             }
             if isLast { return next.isDone ? nil : next }
-            try? await Task.sleep(for: min(start.duration(to: .now) * pace.rest, turn))
+            try? await context.clock.sleep(for: min(start.duration(to: context.clock.now) * pace.rest, turn))
             let index = engine.publication.appliedIndex ?? 0
             pace = index > expectedIndex ? Self.pace.busy : Self.pace.idle
             expectedIndex = index

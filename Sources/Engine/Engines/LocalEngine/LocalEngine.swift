@@ -21,6 +21,7 @@ package final class LocalEngine: CoordinatedEngine {
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
     package let gates = WorkGates(timeoutMilliseconds: nil)
+    package let workers: WorkerRunner
     package let keyValuePath: String
     package let fileSystem: any FileSystem
     let writer: GroupWriter
@@ -56,6 +57,7 @@ package final class LocalEngine: CoordinatedEngine {
             throw error
         }
         readThreads.start()
+        workers = WorkerRunner(clock: configuration.workerClock, logger: logger)
         self.store = store
         keyValuePath = path
         clock = configuration.clock
@@ -63,7 +65,7 @@ package final class LocalEngine: CoordinatedEngine {
         self.fileSystem = fileSystem
         outside = OutsideBodyStore(
             configuration.outside, local: files, publication: publication, reservedByteCount: configuration.reservedByteCount,
-            fileSystem: fileSystem, logger: logger)
+            fileSystem: fileSystem, workers: workers, logger: logger)
         outside.start(in: self)
     }
 
@@ -140,6 +142,7 @@ package final class LocalEngine: CoordinatedEngine {
     }
 
     private func shutDown() async {
+        await workers.stop()
         await outside.close()
         await gates.close()
         await writer.close()

@@ -25,6 +25,7 @@ package struct LocalEngineConfiguration: Sendable {
     package var reservedByteCount: UInt64 = 256 << 20
     /// Milliseconds UTC.
     package var clock: @Sendable () -> UInt64 = LocalEngineConfiguration.systemClock
+    package var workerClock: any WorkerClock = RealClock()
     /// Of the bodies, and for asking what space is left.
     package var fileSystem: any FileSystem = POSIXFileSystem()
     /// Makes a group of writes durable.

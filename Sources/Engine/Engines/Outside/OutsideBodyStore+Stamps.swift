@@ -9,6 +9,8 @@ struct StoreIntroduction {
     var task: Task<EngineError?, Never>?
 }
 
+private typealias LastStamp = (time: ContinuousClock.Instant, counts: OutsideStoreRecord)
+
 /// Performs the steps of `StoreStamp`.
 extension OutsideBodyStore {
     private static let stampPollPause = Duration.milliseconds(250)
@@ -48,29 +50,33 @@ extension OutsideBodyStore {
         try? store(named: name).unnotedClaims.withLock { $0.append(claim) }
     }
 
-    /// Returns when cancelled. Failures of the store show in its health.
-    func keepStamping(_ name: String, every period: Duration, isInCharge: () -> Bool) async {
-        guard let store = try? store(named: name) else { return }
-        var last: (time: ContinuousClock.Instant, counts: OutsideStoreRecord)?
-        while (try? await Task.sleep(for: Self.stampPollPause)) != nil {
+    func stampWorker(for name: String, every period: Duration) -> Worker {
+        let schedule = WorkerSchedule(every: Self.stampPollPause, delay: Self.stampPollPause)
+        return Worker("outside-stamp/\(name)", schedule, state: LastStamp?.none) { [self] last, context in
+            let store = try self.store(named: name)
             guard let engine = try? engine(), engine.canStore(.storeEvidence),
                 let state = try? engine.publication.view().outside, let counts = state[store: name]
-            else { continue }
+            else { return .idle }
             let record = state.lineages[store: name]
             // A copy of a bucket that is being written to is soon outdated.
             let pause = last?.counts == counts ? period : min(period, .seconds(60))
             let isWanted = record.stamp == nil || record.stamp?.formerLineage != nil || record.isStampWanted
-            let isDue = isWanted || last?.time.duration(to: .now) ?? pause >= pause
+            let isDue = isWanted || last?.time.duration(to: context.clock.now) ?? pause >= pause
             do throws(EngineError) {
                 if engine.leaderLink != nil { try await askForStamp(in: store) }
                 while let claim = store.unnotedClaims.withLock({ $0.first }) {
                     try await engine.prepareWrite(.noteClaim(claim, store: name, exists: true))
                     store.unnotedClaims.withLock { _ = $0.removeFirst() }
                 }
-                guard isDue, isInCharge(), try await renewStamp(in: store) else { continue }
-                last = (.now, counts)
+                guard isDue, engine.isInCharge, try await renewStamp(in: store) else { return .idle }
+                last = (context.clock.now, counts)
                 try? await record.stamp?.deleteEarlier(in: state.lineage).run(in: store, named: name)
-            } catch { try? await Task.sleep(for: .seconds(2)) }
+            } catch {
+                // The store logs its own failures.
+                context.fail("\(error)")
+                return .wait(.seconds(2) + Self.stampPollPause)
+            }
+            return .idle
         }
     }
 

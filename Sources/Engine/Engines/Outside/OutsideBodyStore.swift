@@ -19,14 +19,15 @@ package final class OutsideBodyStore: BodyStore {
     /// For a reader's requests to the members.
     private let peerReads = MemoryAllowance(byteCountMax: 32 << 20)
     private let owner = Mutex<Owner>(Owner())
-    private let tasks = Mutex<[Task<Void, Never>]>([])
+    private let workers: WorkerRunner
 
     private struct Owner: Sendable { weak var engine: (any AnyObject & CoordinatedEngine)? }
 
     package init(
         _ settings: OutsideSettings, local: any BodyStore, publication: EnginePublication, reservedByteCount: UInt64,
-        fileSystem: any FileSystem, logger: Logger
+        fileSystem: any FileSystem, workers: WorkerRunner, logger: Logger
     ) {
+        self.workers = workers
         (self.settings, self.local, self.publication) = (settings, local, publication)
         stores = settings.stores.map {
             WatchedStore($0, uploadByteCount: settings.memoryByteCount / settings.stores.count, logger: logger)
@@ -41,11 +42,15 @@ package final class OutsideBodyStore: BodyStore {
     package func start(in engine: any AnyObject & CoordinatedEngine) {
         owner.withLock { $0.engine = engine }
         if !stores.isEmpty { startCache() }
-        for store in stores {
+        workers.start(stores.map(probeWorker))
+    }
+
+    private func probeWorker(for store: WatchedStore) -> Worker {
+        Worker("outside-probe/\(store.name)", WorkerSchedule(every: .seconds(10))) { [self] context in
+            guard let problem = await probe(store.name) else { return .idle }
+            context.fail(problem)
             // A failing store is probed more often, unless each probe is a large upload.
-            repeatedly { [self] in
-                await probe(store.name) == nil || store.refusedByteCount > 1 << 20 ? .seconds(10) : .seconds(2)
-            }
+            return store.refusedByteCount > 1 << 20 ? .idle : .wait(.seconds(2))
         }
     }
 
@@ -54,25 +59,17 @@ package final class OutsideBodyStore: BodyStore {
         isCacheDormant.withLock { isDormant in
             guard exchange(&isDormant, with: false) else { return }
             cache.start()
-            repeatedly {
+            let trimming = Worker("cache-trim", WorkerSchedule(every: .milliseconds(250))) { _ in
                 await cache.trim()
-                return .milliseconds(250)
+                return .idle
             }
+            workers.start([trimming])
         }
-    }
-
-    /// - Parameter work: returns the pause before its next run.
-    private func repeatedly(_ work: @escaping @Sendable () async -> Duration) {
-        let task = Task { while !Task.isCancelled { try? await Task.sleep(for: await work()) } }
-        tasks.withLock { $0.append(task) }
     }
 
     package func close() async {
         isCacheDormant.withLock { $0 = false }
-        let running = tasks.withLock { exchange(&$0, with: []) }
-        for task in running { task.cancel() }
         await cache?.close()
-        for task in running { await task.value }
     }
 
     func engine() throws(EngineError) -> any CoordinatedEngine {

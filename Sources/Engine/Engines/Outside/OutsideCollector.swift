@@ -16,11 +16,17 @@ package final class OutsideCollector: Sendable {
         package var waiting: String?
     }
 
+    private struct Rounds {
+        var next: (lineage: OutsideID, time: ContinuousClock.Instant)?
+        /// The operator's last confirmation. A new one makes the next round due.
+        var confirmed: UInt64?
+        var owed: [OutsideClaim] = []
+    }
+
     private static let retryDelay = Duration.seconds(60)
 
     private let engine: any CoordinatedEngine
     private let logger: Logger
-    private let isInCharge: @Sendable () -> Bool
     private let counted = Mutex<[String: Figures]>([:])
     /// Stores whose next round is confirmed, while the cluster's version is too old to log that.
     private let confirmedHere = Mutex<Set<String>>([])
@@ -28,53 +34,52 @@ package final class OutsideCollector: Sendable {
     /// By the name of the store.
     package var figures: [String: Figures] { counted.withLock { $0 } }
 
-    package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
-        (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
+    package init(_ engine: any CoordinatedEngine, logger: Logger) {
+        (self.engine, self.logger) = (engine, logger)
     }
 
     private var settings: OutsideSettings { engine.outside.settings }
     private var hourMilliseconds: UInt64 { max(settings.day.milliseconds / 24, 1000) }
 
-    /// Returns when cancelled, or at once if no store is configured.
-    package func run() async {
-        await withDiscardingTaskGroup { group in
-            for store in settings.stores {
-                group.addTask { await self.run(store) }
-                group.addTask { [self] in
-                    await engine.outside.keepStamping(
-                        store.name, every: .milliseconds(hourMilliseconds), isInCharge: isInCharge)
-                }
-            }
+    /// Two for each configured store.
+    package var workers: [Worker] {
+        settings.stores.flatMap {
+            [worker(for: $0), engine.outside.stampWorker(for: $0.name, every: .milliseconds(hourMilliseconds))]
         }
     }
 
-    private func run(_ store: OutsideSettings.Store) async {
-        var next: (lineage: OutsideID, time: ContinuousClock.Instant)?
-        var confirmedRound: UInt64?
-        var lastOwed: [OutsideClaim] = []
-        while !Task.isCancelled {
-            let state = try? engine.publication.view().outside
+    private func worker(for store: OutsideSettings.Store) -> Worker {
+        let schedule = WorkerSchedule(every: .seconds(1), on: .leader)
+        return Worker("outside-collection/\(store.name)", schedule, unit: "copies", state: Rounds()) { [self] rounds, context in
+            guard let state = try? engine.publication.view().outside, state[store: store.name] != nil else {
+                standBy(&rounds, in: store.name)
+                return .idle
+            }
             let isUnlimited = confirmedHere.withLock { $0.remove(store.name) != nil }
-            if isInCharge(), let lineage = state?.lineage, state?[store: store.name] != nil {
-                let confirmed = state?.lineages[store: store.name].confirmedRound
-                if exchange(&confirmedRound, with: confirmed) != confirmed || isUnlimited { next?.time = .now }
-                let owed = state?.lineages[store: store.name].owedClaims ?? []
-                if exchange(&lastOwed, with: owed) != owed, !owed.isEmpty { next?.time = .now }
-                // A new lineage gets its owner's claim at once.
-                if next.map({ $0.lineage != lineage || $0.time <= .now }) ?? true, engine.passedMilliseconds > 0 {
-                    let hour = Duration.milliseconds(hourMilliseconds)
-                    let isDone = await collect(store, lineage, limit: isUnlimited ? .lifted : DeletionLimit())
-                    next = (lineage, ContinuousClock.now + (isDone ? hour : min(hour, Self.retryDelay)))
-                }
-            } else if next != nil {
-                next = nil
-                record(CollectionRound.Report(), of: store.name)
-            }
-            try? await Task.sleep(for: .seconds(1))
+            let (confirmed, now) = (state.lineages[store: store.name].confirmedRound, context.clock.now)
+            if exchange(&rounds.confirmed, with: confirmed) != confirmed || isUnlimited { rounds.next?.time = now }
+            let owed = state.lineages[store: store.name].owedClaims
+            if exchange(&rounds.owed, with: owed) != owed, !owed.isEmpty { rounds.next?.time = now }
+            // A new lineage gets its owner's claim at once.
+            guard rounds.next.map({ $0.lineage != state.lineage || $0.time <= now }) ?? true, engine.passedMilliseconds > 0
+            else { return .notDue }
+            let hour = Duration.milliseconds(hourMilliseconds)
+            let isDone = await collect(store, state.lineage, limit: isUnlimited ? .lifted : DeletionLimit(), context)
+            rounds.next = (state.lineage, context.clock.now + (isDone ? hour : min(hour, Self.retryDelay)))
+            return .idle
+        } standBy: { [self] rounds in
+            standBy(&rounds, in: store.name)
         }
     }
 
-    private func collect(_ store: OutsideSettings.Store, _ lineage: OutsideID, limit: DeletionLimit) async -> Bool {
+    private func standBy(_ rounds: inout Rounds, in store: String) {
+        confirmedHere.withLock { _ = $0.remove(store) }
+        if rounds.next.take() != nil { record(CollectionRound.Report(), of: store) }
+    }
+
+    private func collect(_ store: OutsideSettings.Store, _ lineage: OutsideID, limit: DeletionLimit, _ context: WorkerContext)
+        async -> Bool
+    {
         let (passed, day) = (engine.passedMilliseconds, settings.day)
         do throws(EngineError) {
             try await ReservationExpiry.steps(before: passed - min(passed, ReservationExpiry.lifetimeMilliseconds(day)))
@@ -84,12 +89,15 @@ package final class OutsideCollector: Sendable {
                 passed: passed,
                 appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max),
                 now: engine.time.now, notesClaims: engine.canStore(.storeEvidence), limit: limit)
-            record(try await complete(round, in: store.name), of: store.name)
+            let report = try await complete(round, in: store.name)
+            record(report, of: store.name)
+            context.advance(by: report.deletedCount)
             await OutsideStoreCheck.removeLeftovers(in: store.client)
             return true
         } catch {
-            guard !Task.isCancelled, isInCharge() else { return false }
+            guard context.isActive else { return false }
             let problem = error.detail.isEmpty ? "\(error)" : error.detail
+            context.fail(problem)
             let before = update(store.name) {
                 $0.failureCount += 1
                 if !$0.isStopped { $0.problem = problem }
@@ -227,7 +235,7 @@ package final class OutsideCollector: Sendable {
             throw EngineError(.preconditionFailed, "the cluster has never used the outside store \(store)")
         }
         guard engine.canStore(.storeEvidence) else {
-            guard isInCharge() else { throw EngineError(.preconditionFailed, "before cluster version 14, ask the leader") }
+            guard engine.isInCharge else { throw EngineError(.preconditionFailed, "before cluster version 14, ask the leader") }
             return confirmedHere.withLock { _ = $0.insert(store) }
         }
         try await commit(DeletionLimit.confirmation(in: store, lineage: state.lineage))

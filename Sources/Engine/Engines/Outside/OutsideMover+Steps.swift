@@ -110,6 +110,7 @@ extension OutsideMover {
         -> ByteBuffer
     {
         if Task.isCancelled { throw EngineError(.unavailable, "the mover is stopping") }
+        WorkerContext.current?.advance()
         guard offset < body.length else { return ByteBuffer() }
         do throws(BodyStoreError) {
             return try await reader.read(body, at: offset, maxByteCount: Self.pieceByteCount)
@@ -133,6 +134,7 @@ extension OutsideMover {
                 attempt.applied(reply: OutsideChange.unwrap(reply))
                 advanced.append(attempt)
                 guard attempt.step == .done else { continue }
+                WorkerContext.current?.advance(by: attempt.move.body.length)
                 counted.withLock {
                     $0.movedCount += 1
                     $0.movedByteCount += attempt.move.body.length

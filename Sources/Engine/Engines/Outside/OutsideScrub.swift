@@ -47,37 +47,40 @@ package final class OutsideScrub: Sendable {
 
     private let engine: any CoordinatedEngine
     private let logger: Logger
-    private let isInCharge: @Sendable () -> Bool
     private let reports = Mutex<[String: Report]>([:])
 
     /// This node's last report, by the name of the store.
     package var figures: [String: Report] { reports.withLock { $0 } }
 
-    package init(_ engine: any CoordinatedEngine, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
-        (self.engine, self.logger, self.isInCharge) = (engine, logger, isInCharge)
+    package init(_ engine: any CoordinatedEngine, logger: Logger) {
+        (self.engine, self.logger) = (engine, logger)
     }
 
-    /// Returns when cancelled, or at once if no store is configured.
-    package func run() async {
+    /// One worker scrubs the stores in turn. There is none if no store is configured.
+    package var workers: [Worker] {
         let settings = engine.outside.settings
-        var due: [String: ContinuousClock.Instant] = [:]
-        while !settings.stores.isEmpty, (try? await Task.sleep(for: Self.pause)) != nil {
-            for store in settings.stores.map(\.name) where due[store].map({ $0 <= .now }) ?? true {
+        let schedule = WorkerSchedule(every: Self.pause, delay: Self.pause)
+        let worker = Worker("outside-scrub", schedule, unit: "copies", state: [String: ContinuousClock.Instant]()) {
+            [self] due, context in
+            for store in settings.stores.map(\.name) where due[store].map({ $0 <= context.clock.now }) ?? true {
                 // A node that has reported findings looks again, or its alert would outlast them.
-                guard isInCharge() || figures[store]?.findings.isEmpty == false,
+                guard engine.isInCharge || figures[store]?.findings.isEmpty == false,
                     (try? engine.publication.view().outside?[store: store]) != nil
                 else { continue }
                 do throws(EngineError) {
                     _ = try await scrub(store)
-                    due[store] = ContinuousClock.now + .milliseconds(settings.day.milliseconds)
+                    due[store] = context.clock.now + .milliseconds(settings.day.milliseconds)
                 } catch {
-                    if Task.isCancelled { return }
+                    guard context.isActive else { break }
+                    context.fail("\(error)")
                     logger.warning(
                         "The scrub of an outside store was interrupted; will retry",
                         metadata: ["store": "\(store)", "error": "\(error)"])
                 }
             }
+            return .idle
         }
+        return settings.stores.isEmpty ? [] : [worker]
     }
 
     package func scrub(_ store: String) async throws(EngineError) -> Report {

@@ -38,6 +38,7 @@ struct OutsideScrubPass {
         var last: OutsideCopy?
         while let records = try await neededCopies(after: &last) {
             report.copyCount += UInt64(records.count)
+            WorkerContext.current?.advance(by: records.count)
             for record in records {
                 for segment in 0..<OutsideSegments(length: record.length).count { add(-1, record.copy, segment) }
             }
@@ -47,7 +48,10 @@ struct OutsideScrubPass {
         while differs, let records = try await neededCopies(after: &last) {
             for record in records where sums[Self.slot(record.copy)] != 0 { try await compare(record) }
         }
-        for (record, segment) in sample { try await read(segment, of: record) }
+        for (record, segment) in sample {
+            try await read(segment, of: record)
+            WorkerContext.current?.advance()
+        }
 
         guard try await engine.view(.linearizable).outside?.lineage == lineages.own else {
             throw EngineError(.unavailable, "a snapshot was restored during the scrub")
@@ -74,6 +78,7 @@ struct OutsideScrubPass {
     }
 
     private func list(_ prefix: String, after key: String?) async throws(EngineError) -> OutsidePage {
+        WorkerContext.current?.advance()
         do throws(OutsideStoreError) { return try await store.list(prefix: prefix, after: key) } catch {
             throw EngineError(error, store: name)
         }

@@ -12,6 +12,7 @@ extension OutsideSteps {
     {
         var steps = self
         while true {
+            WorkerContext.current?.advance()
             switch steps {
             case .done(let value): return value
             case .refused(let error): throw error

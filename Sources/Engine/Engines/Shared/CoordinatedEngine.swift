@@ -12,6 +12,7 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
     /// Where reads run that may need the disk.
     var readThreads: NIOThreadPool { get }
     var gates: WorkGates { get }
+    var workers: WorkerRunner { get }
     /// The one way to ask what time it is for anything that is stored, expires or is deleted. Never suspends nor blocks.
     var time: TimeBounds { get }
     /// Whether `time` comes from a single clock, which nothing can outvote.
@@ -33,6 +34,8 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
 }
 
 extension CoordinatedEngine {
+    /// Whether this node does the work that one node does for all: it is the leader, or a single node.
+    package var isInCharge: Bool { workers.isInCharge() }
     package var bodies: any BodyStore { outside }
 
     @inline(__always)

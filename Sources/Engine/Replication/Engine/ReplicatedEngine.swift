@@ -29,6 +29,7 @@ package struct ReplicatedEngineConfiguration: Sendable {
     package var reservedByteCount: UInt64 = 256 << 20
     /// Milliseconds UTC.
     package var clock: @Sendable () -> UInt64 = LocalEngineConfiguration.systemClock
+    package var workerClock: any WorkerClock = RealClock()
     /// Called once, when the stores are closed. It may block.
     package var afterClosing: @Sendable () -> Void = {}
 
@@ -51,6 +52,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     package let outside: OutsideBodyStore
     package let readThreads: NIOThreadPool
     package let gates: WorkGates
+    package let workers: WorkerRunner
     package let node: RaftNode
 
     /// Which bodies this replica is missing, and what it has done about that.
@@ -86,8 +88,9 @@ package final class ReplicatedEngine: CoordinatedEngine {
         self.clocks = clocks
         let stamp = SharedStamp(
             ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
+        workers = WorkerRunner(clock: configuration.workerClock, workers: workers, logger: logger) { node.isLeader }
         keeper = BodyKeeper(
-            node.bodies, publication: node.publication, settings: configuration.bodyKeeper,
+            node.bodies, publication: node.publication, settings: configuration.bodyKeeper, clock: configuration.workerClock,
             onReport: { node.post(.event($0)) }
         ) { change, holders in
             guard node.clusterVersion >= MetadataOperation.Payload.change(change).neededVersion else { return false }
@@ -107,7 +110,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         outside = OutsideBodyStore(
             configuration.outside, local: bodies, publication: node.publication,
             reservedByteCount: configuration.reservedByteCount,
-            fileSystem: fileSystem, logger: logger)
+            fileSystem: fileSystem, workers: workers, logger: logger)
         (self.node, self.readThreads, self.stamp, self.timeout) = (node, readThreads, stamp, timeout)
         (keyValuePath, self.fileSystem) = (path, fileSystem)
         supportedVersion = configuration.node.replica.version
@@ -132,7 +135,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
             node.report(isFull ? .diskSpace : [], among: .diskSpace)
         }
         space.watchSnapshot(of: node, threads: readThreads)
-        keeper.start(on: node.loop)
+        workers.start(keeper.workers)
         return address
     }
 
@@ -147,13 +150,15 @@ package final class ReplicatedEngine: CoordinatedEngine {
     }
 
     private func shutDown() async {
+        workers.cancel()
         space.stop()
         clocks.stop()
         restorer.cancel()
         await node.promotion.close()
         await outside.close()
         await keeper.close()
-        await node.close()
+        await workers.stop { await node.stopReplica() }
+        await node.closeStopped()
         await restorer.close()
         publication.close()
         await files.close()

@@ -68,12 +68,13 @@ extension RaftNode {
         return answer
     }
 
-    /// Runs until it is cancelled. Unlike the notices, it does not wait for members that hang, so it reaches an empty node within
+    /// Unlike the notices, it does not wait for members that hang, so it reaches an empty node within
     /// that node's wait.
-    func probeFormerMembers() async {
-        repeat {
+    var probeWorker: Worker {
+        Worker("fence-probes", WorkerSchedule(every: .milliseconds(configuration.transport.retryMillisecondsMax))) { [self] _ in
             try? await loop.submit { [self] in probe(replica.local.formerMembers) }.get()
-        } while (try? await Task.sleep(for: .milliseconds(configuration.transport.retryMillisecondsMax))) != nil
+            return .idle
+        }
     }
 
     /// Asks whether other disks have taken these members' places.

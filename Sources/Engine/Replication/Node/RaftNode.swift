@@ -416,8 +416,17 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
 
     /// Hands leadership over, ends what waits, and closes everything, durably. Idempotent calls are the caller's business.
     package func close() async {
+        await stopReplica()
+        await closeStopped()
+    }
+
+    /// The first half of `close`. It fails every call that waits for a quorum, but leaves the threads and stores usable.
+    func stopReplica() async {
         await handOver()
         post(.event(.stop))
+    }
+
+    func closeStopped() async {
         try? await loop.submit { [self] in timer.take()?.cancel() }.get()
         await bodies.close()
         try? await loop.flatSubmit { [self] in transport.close() }.get()

@@ -52,21 +52,25 @@ extension Promoter {
         await heed(await survey(own.members.filter { $0.node == member }).map(\.news))
     }
 
-    /// Runs until it is cancelled.
-    func exchangeNotices() async {
-        repeat {
+    var workers: [Worker] { [noticeWorker, node.probeWorker, decisionWorker, abandonmentWorker, storeNoticeWorker] }
+
+    private var noticePeriod: Duration { .milliseconds(settings.noticeMilliseconds) }
+
+    private var noticeWorker: Worker {
+        Worker("fence-notices", WorkerSchedule(every: noticePeriod)) { _ in
             let round = await onLoop { node -> (own: MemberReport, audience: [Member])? in
                 let topology: Topology = node.replica.local.topology
                 if node.promotion.stance == Stance(), topology.epoch == .zero, topology.predecessors.isEmpty { return nil }
                 let own = node.memberReport()
                 return (own, node.replica.local.audience(as: own))
             }
-            guard case let (own, audience)?? = round else { continue }
+            guard case let (own, audience)?? = round else { return .idle }
             await heed([])
             let news = own.news(relaying: node.promotion.values.withLock { $0.supersedingNews })
             let reports = await survey(audience, telling: news) { await heed([$0.news]) }
             await noteRivals(reports, among: audience)
-        } while (try? await Task.sleep(for: .milliseconds(settings.noticeMilliseconds))) != nil
+            return .idle
+        }
     }
 
     private func noteRivals(_ reports: [MemberReport], among audience: [Member]) async {
@@ -85,68 +89,74 @@ extension Promoter {
         }
     }
 
-    /// Runs until it is cancelled. Writes wait for this, so it tries again quickly.
-    func commitDecisions() async {
-        var pause: Int64
-        repeat {
-            pause = settings.noticeMilliseconds
-            guard node.fence.decided != nil, let epoch = await report()?.pendingEpoch else { continue }
+    /// Commits the epoch of an operator's decision. Writes wait for this, so it tries again quickly.
+    private var decisionWorker: Worker {
+        Worker("fence-epoch", WorkerSchedule(every: noticePeriod)) { context in
+            let pause = settings.noticeMilliseconds
+            guard node.fence.decided != nil, let epoch = await report()?.pendingEpoch else { return .idle }
             // Cancellation does not end this call, so it must be short.
             if await node.ask(.changeTopology(.raiseEpoch(epoch)), timeoutMilliseconds: UInt64(pause)) == .done {
                 node.logger.notice("The cluster serves under a new epoch", metadata: ["epoch": "\(epoch)"])
-            } else {
-                pause /= 5
+                return .idle
             }
-        } while (try? await Task.sleep(for: .milliseconds(pause))) != nil
-    }
-
-    /// Puts what `reinstate` has abandoned into the replicated state, once there is a leader. It may have no epoch.
-    func recordAbandoned() async {
-        for cluster in node.promotion.stance.ignored {
-            while await onLoop({ $0.replica.local.topology.abandoned.contains(cluster) }) == false {
-                // Cancellation does not end this call, so it must be short.
-                let command = OperatorCommand.changeTopology(.abandon(cluster))
-                if await node.ask(command, timeoutMilliseconds: UInt64(settings.noticeMilliseconds)) == .done {
-                    node.logger.notice("All members now ignore the abandoned cluster", metadata: ["cluster": "\(cluster)"])
-                }
-                guard (try? await Task.sleep(for: .milliseconds(settings.noticeMilliseconds))) != nil else { return }
-            }
+            context.fail("the new epoch could not be committed")
+            return .wait(.milliseconds(pause / 5))
         }
     }
 
-    /// Runs until it is cancelled. The stores may be all that two sites can both reach.
-    func exchangeNoticesThroughStores() async {
-        var posted: Set<SuccessionNotice> = []
-        var served: Mandate?
-        repeat {
-            served = node.fence.served
-            guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
-                let family = await onLoop({ $0.replica.local.topology.family(of: cluster) })
-            else { continue }
-            // Mandates are written before notices and read after them, so a node that a notice stops knows its epoch.
-            let notice = own.isRunning && own.heedsNoticesWithoutEpoch ? await engine.outside.notice(about: "\(cluster)") : nil
-            let keys = await engine.outside.exchangeMandates(own.news.fence.served?.key, family: "\(family)")
-            if let highest = keys.compactMap({ Mandate(key: $0) }).max() { await heed([News(Fence(served: highest))]) }
-            if let successor = notice.flatMap({ UInt64($0.successor) }) { await heed(storedSuccessor: ClusterID(successor)) }
-            guard node.promotion.standing.stopReason(in: cluster) == nil else { continue }
-            let due =
-                own.notices.map {
-                    SuccessionNotice(
-                        predecessor: "\($0.predecessor)", successor: "\(cluster)", forkIndex: $0.fork.index.rawValue)
-                } + own.ignored.map { SuccessionNotice(predecessor: "\(cluster)", successor: "\($0)", forkIndex: nil) }
-            // The newest first, so that a reader of an older one can tell whether it comes from a cluster that it has abandoned.
-            for notice in due.reversed() where !posted.contains(notice) {
-                if await engine.outside.post(notice) { posted.insert(notice) }
+    /// Puts what `reinstate` has abandoned into the replicated state, once there is a leader. It may have no epoch.
+    private var abandonmentWorker: Worker {
+        Worker("fence-abandoned", WorkerSchedule(every: noticePeriod), state: Array(node.promotion.stance.ignored)) {
+            left, context in
+            guard let cluster = left.first else { return .finished }
+            guard await onLoop({ $0.replica.local.topology.abandoned.contains(cluster) }) == false else {
+                left.removeFirst()
+                return .again
             }
-        } while (try? await waitForStoreRound(knowing: served)) != nil
+            // Cancellation does not end this call, so it must be short.
+            let command = OperatorCommand.changeTopology(.abandon(cluster))
+            if await node.ask(command, timeoutMilliseconds: UInt64(settings.noticeMilliseconds)) == .done {
+                node.logger.notice("All members now ignore the abandoned cluster", metadata: ["cluster": "\(cluster)"])
+            } else {
+                context.fail("the abandoned cluster could not be recorded")
+            }
+            return .idle
+        }
     }
 
-    /// A new mandate ends the wait, because the other cluster may accept writes until it is in the stores.
-    private func waitForStoreRound(knowing served: Mandate?) async throws {
-        let end = ContinuousClock.now + .milliseconds(settings.storeNoticeMilliseconds)
-        repeat {
-            try await Task.sleep(for: .milliseconds(min(settings.noticeMilliseconds, settings.storeNoticeMilliseconds)))
-        } while node.fence.served == served && ContinuousClock.now < end
+    /// The stores may be all that two sites can both reach.
+    private var storeNoticeWorker: Worker {
+        let period = Duration.milliseconds(settings.storeNoticeMilliseconds)
+        let first = (posted: Set<SuccessionNotice>(), served: Mandate?.none, due: engine.workers.clock.now)
+        return Worker("fence-stores", WorkerSchedule(every: min(noticePeriod, period)), state: first) { round, context in
+            // A new mandate ends the wait, because the other cluster may accept writes until it is in the stores.
+            guard node.fence.served != round.served || context.clock.now >= round.due else { return .notDue }
+            round.served = node.fence.served
+            await exchangeNoticesThroughStores(&round.posted)
+            round.due = context.clock.now + period
+            return .idle
+        }
+    }
+
+    private func exchangeNoticesThroughStores(_ posted: inout Set<SuccessionNotice>) async {
+        guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
+            let family = await onLoop({ $0.replica.local.topology.family(of: cluster) })
+        else { return }
+        // Mandates are written before notices and read after them, so a node that a notice stops knows its epoch.
+        let notice = own.isRunning && own.heedsNoticesWithoutEpoch ? await engine.outside.notice(about: "\(cluster)") : nil
+        let keys = await engine.outside.exchangeMandates(own.news.fence.served?.key, family: "\(family)")
+        if let highest = keys.compactMap({ Mandate(key: $0) }).max() { await heed([News(Fence(served: highest))]) }
+        if let successor = notice.flatMap({ UInt64($0.successor) }) { await heed(storedSuccessor: ClusterID(successor)) }
+        guard node.promotion.standing.stopReason(in: cluster) == nil else { return }
+        let due =
+            own.notices.map {
+                SuccessionNotice(
+                    predecessor: "\($0.predecessor)", successor: "\(cluster)", forkIndex: $0.fork.index.rawValue)
+            } + own.ignored.map { SuccessionNotice(predecessor: "\(cluster)", successor: "\($0)", forkIndex: nil) }
+        // The newest first, so that a reader of an older one can tell whether it comes from a cluster that it has abandoned.
+        for notice in due.reversed() where !posted.contains(notice) {
+            if await engine.outside.post(notice) { posted.insert(notice) }
+        }
     }
 
     private func heed(storedSuccessor successor: ClusterID) async {

@@ -1,4 +1,5 @@
 import BodyReplication
+import Engines
 import MetadataState
 import NIOCore
 import PeerTransport
@@ -204,10 +205,6 @@ extension ReplicatedEngine {
                 return promise.futureResult
             }
         }
-        node.promotion.spawn { await $0.exchangeNotices() }
-        node.promotion.spawn { await $0.node.probeFormerMembers() }
-        node.promotion.spawn { await $0.commitDecisions() }
-        node.promotion.spawn { await $0.recordAbandoned() }
-        node.promotion.spawn { await $0.exchangeNoticesThroughStores() }
+        workers.start(promoter.workers)
     }
 }

@@ -1,48 +1,34 @@
-package import Engines
-import Logging
+import Engines
 import MetadataState
 
 /// Has the change feed forget what is older, or more, than the configuration keeps. One node does it for all, so that all keep the same
 /// whatever each is configured for.
-package struct ChangeRetention: Sendable {
+struct ChangeRetention: Sendable {
     /// Every change stays for at least one period, so that a burst of writes cannot overtake a reader that keeps up.
     private static let period = Duration.seconds(30)
 
     private let byteCountMax: UInt64
     private let ageMillisecondsMax: UInt64
-    private let logger: Logger
-    private let isInCharge: @Sendable () -> Bool
 
-    package init(_ configuration: EngineConfiguration, isInCharge: @escaping @Sendable () -> Bool) {
+    init(_ configuration: EngineConfiguration) {
         byteCountMax = UInt64(configuration.changesByteCountMax)
         ageMillisecondsMax = UInt64(configuration.changesAgeMax.milliseconds)
-        logger = configuration.logger
-        self.isInCharge = isInCharge
     }
 
-    /// Returns when cancelled.
-    package func run(on engine: some CoordinatedEngine) async {
-        let start = ContinuousClock.now
-        var ages = ChangeAges(ageMillisecondsMax: ageMillisecondsMax)
-        var index: UInt64 = 0
-        // Every node keeps track, because any may come to be in charge.
-        func expired() async throws(EngineError) -> ExpiredChanges {
-            index = try await engine.index(of: .eventual)
-            return ages.expired(after: UInt64(start.duration(to: .now).milliseconds), index: index, time: engine.time)
-        }
-        _ = try? await expired()
-        while (try? await Task.sleep(for: Self.period)) != nil {
-            do throws(EngineError) {
-                let earlierIndex = index
-                let old = try await expired()
-                guard isInCharge(),
-                    let position = try await engine.changesStart(
-                        keepingByteCount: byteCountMax, without: old, sparingAfter: earlierIndex)
-                else { continue }
-                try await engine.write(TrimChanges(before: position))
-            } catch {
-                logger.info("failed to trim the change feed; will retry later", metadata: ["error": "\(error)"])
-            }
+    /// Every node tracks the ages of the changes, because any may become the leader.
+    func worker(on engine: some CoordinatedEngine) -> Worker {
+        let start = engine.workers.clock.now
+        let unseen = (ages: ChangeAges(ageMillisecondsMax: ageMillisecondsMax), index: UInt64?.none)
+        return Worker("change-retention", WorkerSchedule(every: Self.period), state: unseen) { seen, context in
+            let index = try await engine.index(of: .eventual)
+            let elapsed = UInt64(start.duration(to: context.clock.now).milliseconds)
+            let old = seen.ages.expired(after: elapsed, index: index, time: engine.time)
+            guard let earlierIndex = exchange(&seen.index, with: index), engine.isInCharge,
+                let position = try await engine.changesStart(
+                    keepingByteCount: byteCountMax, without: old, sparingAfter: earlierIndex)
+            else { return .idle }
+            try await engine.write(TrimChanges(before: position))
+            return .idle
         }
     }
 }

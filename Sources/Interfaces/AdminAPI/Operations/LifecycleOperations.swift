@@ -69,7 +69,8 @@ extension AdministeredNode {
         }
         var status = LifecycleDocument(
             daySeconds: lifecycleWorker.day.milliseconds / 1000, clock: clock, totals: .init(state.totals))
-        (status.paused, status.enabled, status.inCharge) = (state.isPaused, configuration.lifecycle.isEnabled, isInCharge)
+        (status.paused, status.enabled) = (state.isPaused, configuration.lifecycle.isEnabled)
+        status.inCharge = engine.isInCharge
         try reader.forEachLifecycleProgress { record in
             let isDue = record.place.isDue(at: passed > 0 ? passed : now, day: lifecycleWorker.day)
             if isDue, !readThrough.contains(record.bucket) { status.pendingCount += 1 }

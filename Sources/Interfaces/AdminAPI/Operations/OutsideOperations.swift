@@ -85,7 +85,7 @@ extension AdministeredNode {
         var all = OutsideDocument()
         all.defaultPlace = state?.defaultPlace.name ?? PlaceDocument.local
         all.lineage = state?.lineage.description
-        all.inCharge = isInCharge
+        all.inCharge = engine.isInCharge
         (all.cache.capacityBytes, all.cache.bytes) = (figures.cacheByteCountMax, figures.cacheByteCount)
         (all.cache.hits, all.cache.misses) = (figures.cacheHitCount, figures.cacheMissCount)
         all.moves = moves(state?.moves, queueing: try reader.queueingBuckets())
