@@ -663,6 +663,12 @@ paths:
       responses:
         "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/LostBodies" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /workers:
+    get:
+      summary: List this node's background workers
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Workers" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /tenants:
     get:
       summary: List weights, and the tenants' requests on this node
@@ -1789,6 +1795,26 @@ components:
         version_id: { type: string }
         upload_id: { type: string }
         part_number: { type: integer }
+    Workers:
+      type: object
+      required: [workers]
+      additionalProperties: false
+      properties:
+        workers: { type: array, items: { $ref: "#/components/schemas/Worker" } }
+    Worker:
+      type: object
+      required: [name, state, failures]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        state: { type: string, enum: [idle, working, standby, failing, stuck, finished] }
+        done: { type: integer, description: "The work completed since the node started, in `unit`." }
+        unit: { type: string }
+        pass_percent: { type: integer, description: "The completed share of the current pass." }
+        failures: { type: integer }
+        last_success_age_ms: { type: integer }
+        last_error: { type: string, description: "Kept after the worker recovers." }
+        last_error_age_ms: { type: integer }
     Tenants:
       type: object
       required: [default_weight, tenants]

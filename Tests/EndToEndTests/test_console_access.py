@@ -50,7 +50,7 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
         ask = session(server, keys)
         replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={}), ask("s3?/")]
         assert [reply.status_code for reply in replies] == statuses, keys
-        assert ask("tenants").status_code == statuses[1], keys
+        assert ask("tenants").status_code == ask("workers").status_code == statuses[1], keys
         assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
 
 

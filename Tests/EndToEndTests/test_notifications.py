@@ -13,6 +13,7 @@ import types
 import pytest
 import requests
 
+from support.admin import ask, rustfs_admin
 from support.clients import error_of, make_client, raw
 from support.cluster import wait_until
 from support.receiver import ARN, Receiver, notify
@@ -41,6 +42,30 @@ def notifying(workspace, receiver, request):
 
 def configure(s3, bucket, configuration, **options):
     s3.put_bucket_notification_configuration(Bucket=bucket, NotificationConfiguration=configuration, **options)
+
+
+def test_a_worker_shows_its_progress_and_its_failure_and_does_not_hold_up_a_stop(notifying, receiver):
+    def worker():
+        return next(each for each in ask(server, "GET", "/workers")[1]["workers"] if each["name"].startswith("notifications/"))
+
+    server, s3 = notifying
+    server.admin_port = int(server.admin_url.rsplit(":", 1)[1])
+    s3.create_bucket(Bucket=BUCKET)
+    configure(s3, BUCKET, notify(*EVERYTHING))
+    s3.put_object(Bucket=BUCKET, Key="delivered", Body=b"")
+    wait_until(lambda: worker()["done"] == 1 and "last_success_age_ms" in worker(), 60, worker)
+    receiver.is_failing = True
+    s3.put_object(Bucket=BUCKET, Key="refused", Body=b"")
+    wait_until(lambda: worker()["state"] == "failing", 60, worker)
+
+    name, listed = worker()["name"], rustfs_admin("worker", "list", node=server)
+    assert re.search(rf"^{name} +failing +events: 1 .* ago: .*503", listed.out, re.MULTILINE), listed
+    page = ask(server, "GET", "/metrics")[1]
+    assert f'rustfs_metadata_worker_stuck{{worker="{name}"}} 0' in page
+    for metric in ("progress_total", "failures_total", "last_success_age_seconds", "last_error_age_seconds"):
+        assert re.search(rf'^rustfs_metadata_worker_{metric}{{.*worker="{name}"', page, re.MULTILINE), metric
+    assert server.stop() == 0
+    assert "did not stop in time" not in server.log_tail()
 
 
 def test_every_kind_of_event(notifying, receiver):

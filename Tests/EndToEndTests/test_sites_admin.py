@@ -183,6 +183,10 @@ def test_the_console_draws_sites_and_steers_the_autopilot(planned, console):
     console.sees("7", console.row("batch"))
     console.inspect("tenants")
 
+    console.follow("Workers")
+    console.sees("finished", console.row("bootstrap"))
+    console.inspect("workers")
+
 
 def test_the_console_names_a_drain_and_a_silent_site(sites, console):
     standby, spare = sites.nodes[1:3]

@@ -69,3 +69,20 @@ tests:
                 No program has acknowledged them, so the external store may be leaking space.
                 See docs/operations/monitor.md#released-bodies-are-not-acknowledged
       - {eval_time: 55m, alertname: MetadataReleasedBodiesWaiting}
+  - name: a stuck worker is named until it recovers
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_worker_stuck{job="rustfs-metadata", instance="a", worker="lifecycle"}', values: '0x4 1x9 0x9'}
+      - {series: 'rustfs_metadata_worker_stuck{job="rustfs-metadata", instance="a", worker="part-tasks"}', values: '0x24'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MetadataWorkerStuck}
+      - eval_time: 10m
+        alertname: MetadataWorkerStuck
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, worker: lifecycle, severity: warning}
+            exp_annotations:
+              summary: The worker lifecycle on node a is stuck
+              description: >-
+                `rustfs-admin worker list` on that node shows its last error.
+                See docs/operations/workers.md#a-worker-is-stuck
+      - {eval_time: 20m, alertname: MetadataWorkerStuck}

@@ -515,6 +515,17 @@ groups:
             Its disk or processor was much slower than those of the other voters.
             See docs/operations/balance.md#slow-leaders
 
+      - alert: MetadataWorkerStuck
+        expr: rustfs_metadata_worker_stuck{job="rustfs-metadata"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The worker {{ $labels.worker }} on node {{ $labels.instance }} is stuck"
+          description: >-
+            `rustfs-admin worker list` on that node shows its last error.
+            See docs/operations/workers.md#a-worker-is-stuck
+
       - alert: MetadataTenantsThrottled
         expr: rate(rustfs_metadata_gate_throttled_requests_total{job="rustfs-metadata"}[2m]) > 0
         for: 10m

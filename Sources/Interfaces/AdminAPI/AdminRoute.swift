@@ -46,6 +46,7 @@ package struct AdminRoute: Sendable {
         .adoptLineage, .bucketPlace, .placeBucket,
         .defaultPlace, .placeByDefault, .autopilot, .setPlan, .pauseAutopilot, .resumeAutopilot, .deletePlan, .createToken,
         .listTokens, .revokeToken, .listSites, .switchSite, .promote, .listLost, .listTenants, .setTenant, .drain, .undrain,
+        .listWorkers,
     ]
 
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.

@@ -132,6 +132,10 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             try await authorize(.administerCluster, request)
             guard let node = admin.node else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await node.stores()))
+        case (.GET, "api/workers"):
+            try await authorize(.administerCluster, request)
+            guard let node = admin.node else { throw .noSuchPage }
+            return .respond(HTTPResponse(json: node.workers()))
         case (.GET, "api/tenants"):
             try await authorize(.administerCluster, request)
             return .respond(HTTPResponse(json: await admin.tenantList()))

@@ -17,7 +17,7 @@ struct RustFSAdmin: AsyncParsableCommand {
             """,
         version: Version.ofBuild,
         subcommands: [
-            MetadataCommands.self, AutopilotCommands.self, SiteCommands.self, TenantCommands.self,
+            MetadataCommands.self, AutopilotCommands.self, SiteCommands.self, TenantCommands.self, WorkerCommands.self,
             BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
             StoreCommands.self, LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self,
             KeyCommands.self, PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,

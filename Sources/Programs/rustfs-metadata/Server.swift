@@ -334,6 +334,7 @@ extension Node {
             configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
             keys: backend.keys, budget: budget)
         server.metrics.registerCollector { await node.samples() }
+        server.metrics.registerCollector { node.workerSamples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
                 version: Version.ofBuild, metrics: server.metrics,

@@ -7,7 +7,7 @@ import {leases, released} from "./coordination.js";
 import {folder} from "./folder.js";
 import {lifecycle} from "./lifecycle-status.js";
 import {object} from "./object.js";
-import {audit, members, snapshots} from "./operations.js";
+import {audit, members, snapshots, workers} from "./operations.js";
 import {cluster} from "./overview.js";
 import {quotas} from "./quotas.js";
 import {settings} from "./settings.js";
@@ -20,7 +20,7 @@ const sections = [
   {title: "Overview", pages: {cluster}, needs: "may_view"},
   {title: "Buckets", pages: {buckets, folder, object, settings}},
   {title: "Access", pages: {users, user, groups, group, policies, policy, rights: keyRights}},
-  {title: "Operations", pages: {members, autopilot, snapshots, stores, lifecycle, quotas, tenants, leases, released, audit}, needs: "may_administer"},
+  {title: "Operations", pages: {members, autopilot, snapshots, stores, lifecycle, quotas, tenants, leases, released, workers, audit}, needs: "may_administer"},
 ];
 const firstPage = section => Object.keys(section.pages)[0];
 const main = document.querySelector("main");

@@ -1,11 +1,11 @@
-// Members, snapshots and the audit trail (docs/admin-api.yaml).
+// Members, snapshots, workers and the audit trail (docs/admin-api.yaml).
 import {admin, api, overview} from "./api.js";
 import {roleOf} from "./sites.js";
-import {ask, button, bytes, card, code, counted, dangerButton, every, failure, field, fill, form, h, note, reload, row, table, tabs, tell, time, update} from "./ui.js";
+import {ask, button, bytes, card, code, counted, dangerButton, every, failure, field, fill, form, h, note, number, reload, row, table, tabs, tell, time, update} from "./ui.js";
 
 const pages = [
   ["Members", "members"], ["Autopilot", "autopilot"], ["Snapshots", "snapshots"], ["Outside stores", "stores"], ["Lifecycle", "lifecycle"], ["Quotas", "quotas"],
-  ["Tenants", "tenants"], ["Leases", "leases"], ["Released bodies", "released"], ["Audit trail", "audit"],
+  ["Tenants", "tenants"], ["Leases", "leases"], ["Released bodies", "released"], ["Workers", "workers"], ["Audit trail", "audit"],
 ];
 export const head = (title, ...actions) => [row(h("h1", title), actions), h("nav", {"aria-label": "Operations"}, tabs(pages, title))];
 export const toneOf = status => ({healthy: "good", unhealthy: "warning", lagging: "warning"})[status] ?? "bad";
@@ -124,4 +124,30 @@ export async function audit() {
     h("p.quiet", "Up to 1,000 events on this node since it started. Earlier events are in its log. Each node has its own audit trail."),
     h("input", {type: "search", placeholder: "Find", "aria-label": "Find", oninput: event => find(event.target.value)}), find(""),
   ];
+}
+
+/**
+ * @typedef {{name: string, state: string, done?: number, unit?: string, pass_percent?: number, failures: number,
+ *   last_success_age_ms?: number, last_error?: string, last_error_age_ms?: number}} WorkerStatus
+ */
+
+/** @param {unknown} _ @param {AbortSignal} signal */
+export async function workers(_, signal) {
+  const place = h("div.card");
+  /** @param {number | undefined} age */
+  const when = age => (age === undefined ? "–" : time(Date.now() - age));
+  /** @param {WorkerStatus} worker */
+  const progress = ({done, unit, pass_percent}) => [
+    unit && (unit === "bytes" ? bytes(done) : `${unit}: ${number(done)}`), pass_percent !== undefined && `pass at ${pass_percent}%`,
+  ].filter(Boolean).join(", ") || "–";
+  /** @param {WorkerStatus} worker */
+  const cells = worker => [
+    [worker.name, worker.last_error && h("p.quiet", `Last error, ${when(worker.last_error_age_ms)}: ${worker.last_error}`)],
+    h(worker.state === "stuck" ? "span.bad" : worker.state === "failing" ? "span.warning" : "span", worker.state),
+    progress(worker), when(worker.last_success_age_ms), number(worker.failures)];
+  const look = async () => update(place, table(
+    ["Worker.name", "State", "Progress.wide", "Last success.wide", "Failures.number"], (await api("GET", "workers")).workers.map(cells)));
+  await look();
+  every(2000, signal, () => look().catch(error => update(place, failure(error))));
+  return [head("Workers"), h("p.quiet", "This node's background work since it started. Workers on standby run only on the leader."), place];
 }
