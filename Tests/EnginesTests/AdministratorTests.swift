@@ -18,7 +18,7 @@ struct AdministratorTests {
         let engine = try LocalEngine(configuration)
         do {
             try await engine.makeBucket()
-            try await body(Administrator(Coordinator(engine, logger: configuration.logger) { true }), engine)
+            try await body(Administrator(Coordinator(engine, logger: configuration.logger)), engine)
         } catch { Issue.record(error) }
         await engine.close()
     }

@@ -29,8 +29,11 @@ package final class WorkerContext: Sendable {
     /// False once the worker must stop or stand by. A long step checks it between its parts.
     package var isActive: Bool { !Task.isCancelled && (schedule.scope == .everyNode || isInCharge()) }
 
-    /// Shows that the step is not stuck, and counts completed work in the worker's unit.
-    package func advance(by count: some BinaryInteger = 0) {
+    /// Shows that the step is not stuck.
+    package func advance() { advance(by: 0) }
+
+    /// Also counts completed work in the worker's unit.
+    package func advance(by count: some BinaryInteger) {
         let (count, now) = (UInt64(clamping: count), clock.now)
         record.withLock {
             $0.doneCount &+= count
