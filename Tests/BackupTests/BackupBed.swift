@@ -132,7 +132,6 @@ extension ReadOnlyBodyStore {
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
     func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { self }
     func discard(_ ids: [BodyID]) async {}
-    func takeHolders(of id: BodyID) -> [UInt64] { [] }
     func makeBodyID() -> BodyID { BodyID(origin: 0, sequence: 0) }
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter { throw EngineError(.unavailable) }
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] { [] }
@@ -165,7 +164,7 @@ extension ObjectEngine {
     func storeBody(_ byteCount: Int, seed: Int) async throws -> StoredBody {
         let writer = try await makeBodyWriter(for: NewBody(bucket: BackupBed.bucket.name))
         try await writer.write(ByteBuffer(bytes: pattern(byteCount, seed: seed)))
-        return try await writer.finish()
+        return try await writer.finish().body
     }
 
     func content(of key: String) async throws -> [UInt8] {

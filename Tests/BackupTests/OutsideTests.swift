@@ -21,7 +21,7 @@ struct OutsideTests {
         try await engine.makeBucket()
         let writer = try await engine.makeBodyWriter(for: NewBody(bucket: BackupBed.bucket.name, storageClass: "STANDARD_IA"))
         try await writer.write(ByteBuffer(bytes: content))
-        let body = try await writer.finish()
+        let body = try await writer.finish().body
         try await engine.put("far", .stored(body))
         return body.id
     }

@@ -32,7 +32,7 @@ private final class Body: ObjectBodyWriter, ObjectBodyReader {
     init(_ bytes: [UInt8] = []) { stored = Mutex(bytes) }
 
     func write(_ bytes: ByteBuffer) async { stored.withLock { $0 += Array(buffer: bytes) } }
-    func finish() async -> StoredBody { StoredBody(id: BodyID(origin: 1, sequence: 1), length: 0) }
+    func finish() async -> BodyReceipt { BodyReceipt(StoredBody(id: BodyID(origin: 1, sequence: 1), length: 0)) }
     func abort() async {}
 
     func read(at offset: UInt64, maxByteCount: Int) async -> ByteBuffer {

@@ -144,7 +144,7 @@ extension ObjectEngine {
             try await writer.write(EngineBed.pattern(byteCount - left, count, seed: seed))
             left -= count
         }
-        return try await writer.finish()
+        return try await writer.finish().body
     }
 
     @discardableResult

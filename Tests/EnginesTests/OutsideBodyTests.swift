@@ -124,7 +124,7 @@ struct OutsideBodyTests {
                 writers.append(writer)
                 named = segments
                 try await writer.write(content(2 * block))
-                let body = try await writer.finish()
+                let body = try await writer.finish().body
                 if let key { try await engine.put(key, .stored(body)) }
             }
             for writer in writers { await writer.abort() }
@@ -148,7 +148,7 @@ struct OutsideBodyTests {
             let endings = writers.map { writer in
                 Task {
                     try await writer.write(rest)
-                    return try await writer.finish().length
+                    return try await writer.finish().body.length
                 }
             }
             for ending in endings { #expect(try await ending.value == UInt64(segment)) }

@@ -5,14 +5,11 @@ import NIOPosix
 import ObjectDataStore
 import Raft
 package import ReplicaCore
-import Synchronization
 
 /// The body store of a cluster: each body is a file on every member, and on a quorum before an operation names it.
 package final class ReplicatedBodyStore: BodyStore {
     private let keeper: BodyKeeper
     private let requirement: BodyUpload.Requirement
-    /// The holders of each new body, from the end of its upload until it is named or discarded.
-    private let holders = Mutex<[BodyID: [UInt64]]>([:])
 
     package init(_ keeper: BodyKeeper, requirement: BodyUpload.Requirement) {
         self.keeper = keeper
@@ -30,18 +27,16 @@ package final class ReplicatedBodyStore: BodyStore {
     package func makeBodyID() -> BodyID { keeper.store.makeID() }
 
     package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter {
-        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil) { [self] id, nodes in
-            holders.withLock { $0[id] = nodes.map(\.rawValue) }
-        }
+        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil)
     }
 
     /// A writer for a restore, which asks the members for their bodies itself. `id` is nil for a new body.
     package func makeWriter(restoring id: BodyID?) async throws(EngineError) -> any ObjectBodyWriter {
-        try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { [self] id, _ in settle([id]) }
+        try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { [self] id in settle([id]) }
     }
 
     package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
-        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: id) { [self] id, _ in settle([id]) }
+        try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: id) { [self] id in settle([id]) }
     }
 
     package func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
@@ -59,12 +54,9 @@ package final class ReplicatedBodyStore: BodyStore {
     }
 
     package func discard(_ ids: [BodyID]) async {
-        for id in ids { _ = takeHolders(of: id) }
         keeper.exchange.discardEverywhere(ids)
         await keeper.store.delete(ids)
     }
-
-    package func takeHolders(of id: BodyID) -> [UInt64] { holders.withLock { $0.removeValue(forKey: id) } ?? [] }
 
     /// The nodes that hold all of these now, or nil if they are no quorum.
     package func findHolders(of bodies: [StoredBody]) async -> [UInt64]? {

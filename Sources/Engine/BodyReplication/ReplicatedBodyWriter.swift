@@ -13,7 +13,7 @@ import Synchronization
 /// the body durably. If too many peers have missed a part of it, `finish` sends it again from this node's file.
 final class ReplicatedBodyWriter: ObjectBodyWriter {
     private let exchange: BodyExchange
-    private let onFinish: @Sendable (BodyID, _ holders: [NodeID]) -> Void
+    private let onFinish: @Sendable (BodyID) -> Void
     private let requirement: BodyUpload.Requirement
     private let local: ObjectDataWriter
     private let stream: BodyMessage.Stream
@@ -41,7 +41,7 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
     /// - Throws: `.noSpace`, `.unavailable`, `.ioError`.
     init(
         _ exchange: BodyExchange, _ requirement: BodyUpload.Requirement, copyOf id: BodyID?,
-        onFinish: @escaping @Sendable (BodyID, _ holders: [NodeID]) -> Void
+        onFinish: @escaping @Sendable (BodyID) -> Void = { _ in }
     ) async throws(EngineError) {
         try await exchange.checkSpace()
         isCopy = id != nil
@@ -116,7 +116,7 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         await local.abort()
     }
 
-    func finish() async throws(EngineError) -> StoredBody {
+    func finish() async throws(EngineError) -> BodyReceipt {
         let last: ByteBuffer? = state.withLock { state in
             state.filling.readableBytes > 0 ? state.takeBatch(of: local.id) : nil
         }
@@ -137,9 +137,9 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         guard let holders else {
             throw EngineError(.unavailable, "the connections to other nodes keep breaking while the body is sent")
         }
-        onFinish(local.id, holders)
+        onFinish(local.id)
         state.withLock { $0.hasEnded = true }
-        return body
+        return BodyReceipt(body, holders: holders.map(\.rawValue))
     }
 
     func abort() async {

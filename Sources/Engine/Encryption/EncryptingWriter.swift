@@ -36,7 +36,7 @@ package final class EncryptingWriter: ObjectBodyWriter {
         if let sealed { try await base.write(sealed) }
     }
 
-    package func finish() async throws(EngineError) -> StoredBody {
+    package func finish() async throws(EngineError) -> BodyReceipt {
         let (pending, blockCount) = state.withLock { $0 }
         var sealed = ByteBuffer()
         cipher.seal(pending, in: stream, first: blockCount, isEnd: true, to: &sealed)

@@ -145,8 +145,8 @@ package struct NewBody: Sendable {
 package protocol ObjectBodyWriter: Sendable {
     /// Returns when there is room for more (back-pressure); the bytes are not yet durable.
     func write(_ bytes: ByteBuffer) async throws(EngineError)
-    /// Makes the body durable.
-    func finish() async throws(EngineError) -> StoredBody
+    /// Makes the body durable. Pass the receipt to a write as `VersionBody.stored`.
+    func finish() async throws(EngineError) -> BodyReceipt
     /// Removes what was written. Safe after a failed `write` or `finish`, and when called twice.
     func abort() async
 }

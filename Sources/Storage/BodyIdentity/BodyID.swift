@@ -38,3 +38,14 @@ package struct StoredBody: Hashable, Sendable {
         self.length = length
     }
 }
+
+/// What a writer returns for a durable body. The write that names the body takes the holders into the log.
+///
+/// A receipt is void once its body has been discarded, or released by a write that was refused.
+package struct BodyReceipt: Sendable {
+    package let body: StoredBody
+    /// The members that have the file. Empty on a single node, and for a body in an outside store.
+    package let holders: [UInt64]
+
+    package init(_ body: StoredBody, holders: [UInt64] = []) { (self.body, self.holders) = (body, holders) }
+}

@@ -211,7 +211,10 @@ package enum VersionBody: Hashable, Sendable {
     /// In the operation and in the store; at most `VersionBody.inlineByteCountMax` bytes.
     case inline(ByteBuffer)
     /// Already durable in the object-data store, written with `ObjectEngine.makeBodyWriter`.
-    case stored(StoredBody)
+    ///
+    /// `holders` come from the writer's receipt. The log keeps them once per operation (`bodyHolders`), so a decoded body has none.
+    /// The box keeps inline bodies cheap to copy.
+    indirect case stored(StoredBody, holders: [UInt64] = [])
     /// Elsewhere, in a store that the client keeps itself and describes here in its own way; at most `externalByteCountMax` bytes.
     case external(description: ByteBuffer, length: UInt64)
 
@@ -220,10 +223,12 @@ package enum VersionBody: Hashable, Sendable {
     /// 64 KiB, of a description.
     package static let externalByteCountMax = 64 * 1024
 
+    package static func stored(_ receipt: BodyReceipt) -> VersionBody { .stored(receipt.body, holders: receipt.holders) }
+
     package var byteCount: UInt64 {
         switch self {
         case .inline(let bytes): UInt64(bytes.readableBytes)
-        case .stored(let body): body.length
+        case .stored(let body, _): body.length
         case .external(_, let length): length
         }
     }

@@ -263,7 +263,7 @@ struct MetadataModel: Equatable {
         case .putPart(let request): body = request.body
         default: return
         }
-        if case .stored(let stored) = body, !bodiesInUse.contains(stored.id) { released.append(stored.id) }
+        if case .stored(let stored, _) = body, !bodiesInUse.contains(stored.id) { released.append(stored.id) }
     }
 
     private mutating func change<Value>(
@@ -362,7 +362,7 @@ struct MetadataModel: Equatable {
         return try change(request.bucket) { (bucket, released) throws(EngineError) in
             try Self.require(request.conditions, bucket.versions[request.key]?.first)
             var bodies: [BodyID] = []
-            if case .stored(let stored) = request.body {
+            if case .stored(let stored, _) = request.body {
                 if inUse.contains(stored.id) { throw EngineError(.invalidArgument) }
                 if abandoned.contains(stored.id) { throw EngineError(.unavailable) }
                 bodies = [stored.id]
@@ -488,7 +488,7 @@ struct MetadataModel: Equatable {
                 throw EngineError(.noSuchUpload)
             }
             var body: BodyID?
-            if case .stored(let stored) = request.body { body = stored.id }
+            if case .stored(let stored, _) = request.body { body = stored.id }
             if let body, inUse.contains(body) { throw EngineError(.invalidArgument) }
             if let body, abandoned.contains(body) { throw EngineError(.unavailable) }
             if let old = upload.parts[request.number]?.body { released.append(old) }

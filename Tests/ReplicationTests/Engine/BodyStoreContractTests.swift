@@ -35,12 +35,16 @@ struct BodyStoreContractTests {
         }
     }
 
-    @Test("Holders are handed over once", arguments: Kind.allCases)
+    @Test("A receipt takes the holders to the write that names the body", arguments: Kind.allCases)
     func holders(_ kind: Kind) async throws {
         try await withStore(kind) { store in
-            let body = try await write(content, to: store)
-            #expect(store.takeHolders(of: body.id) == kind.holders)
-            #expect(store.takeHolders(of: body.id).isEmpty)
+            let writer = try await store.makeWriter()
+            try await writer.write(content)
+            let body = VersionBody.stored(try await writer.finish())
+            let put = PutObject(
+                bucket: BucketReference(name: "bucket", requiredOwner: nil), key: try ObjectKey(Array("k".utf8)), body: body,
+                etag: EntityTag(high: 1, low: 2), owner: Owner(canonicalID: "o", displayName: "O"))
+            #expect(put.change.receipt?.holders == kind.holders)
         }
     }
 
@@ -51,7 +55,6 @@ struct BodyStoreContractTests {
             let (store, owner) = (engine.bodies, Owner(canonicalID: "o", displayName: "O"))
             _ = try await engine.write(CreateBucket(name: "bucket", owner: owner, location: ""))
             let bodies = [try await write(content, to: store), try await write(content, to: store)]
-            _ = store.takeHolders(of: bodies[0].id)
             let changes: [MetadataChange] = try bodies.map { body in
                 .putObject(
                     PutObject(
@@ -64,12 +67,11 @@ struct BodyStoreContractTests {
         }
     }
 
-    @Test("A discarded body is gone with its holders, and others stay", arguments: Kind.allCases)
+    @Test("A discarded body is gone, and others stay", arguments: Kind.allCases)
     func discard(_ kind: Kind) async throws {
         try await withStore(kind) { store in
             let (body, kept) = (try await write(content, to: store), try await write(content, to: store))
             await store.discard([body.id])
-            #expect(store.takeHolders(of: body.id).isEmpty)
             #expect(try await isLost(body, in: store))
             #expect(try await !isLost(kept, in: store))
         }
@@ -125,7 +127,7 @@ struct BodyStoreContractTests {
     private func write(_ bytes: ByteBuffer, to store: any BodyStore) async throws -> StoredBody {
         let writer = try await store.makeWriter()
         try await writer.write(bytes)
-        return try await writer.finish()
+        return try await writer.finish().body
     }
 
     private func isLost(_ body: StoredBody, in store: any BodyStore) async throws -> Bool {

@@ -159,16 +159,16 @@ struct ReplicatedMetadataEngineTests {
             // A body belongs to one object, and to none when it was given up.
             await #expect(throws: EngineError.self) { try await engine.write(try request("second", kept)) }
             let abandoned = try await store(bytes, engine)
-            _ = await engine.write(.change(.abandonBodies([abandoned.id, kept.id])))
+            _ = await engine.write(.change(.abandonBodies([abandoned.body.id, kept.body.id])))
             await #expect(throws: EngineError.self) { try await engine.write(try request("late", abandoned)) }
             // Nobody says who holds it.
             let unheld = StoredBody(id: BodyID(origin: 9, sequence: 9), length: 200_000)
-            await #expect(throws: EngineError.self) { try await engine.write(try request("unheld", unheld)) }
+            await #expect(throws: EngineError.self) { try await engine.write(try request("unheld", BodyReceipt(unheld))) }
             #expect(try await found.body.read(at: 0, maxByteCount: 5) == bytes.getSlice(at: 0, length: 5))
         }
     }
 
-    private func store(_ bytes: ByteBuffer, _ engine: ReplicatedEngine) async throws -> StoredBody {
+    private func store(_ bytes: ByteBuffer, _ engine: ReplicatedEngine) async throws -> BodyReceipt {
         let writer = try await engine.bodies.makeWriter()
         try await writer.write(bytes)
         return try await writer.finish()
@@ -176,9 +176,10 @@ struct ReplicatedMetadataEngineTests {
 
     private func key(_ name: String) throws -> ObjectKey { try ObjectKey(Array(name.utf8)) }
 
-    private func request(_ name: String, _ body: StoredBody) throws -> PutObject {
+    private func request(_ name: String, _ receipt: BodyReceipt) throws -> PutObject {
         PutObject(
-            bucket: Self.bucket, key: try key(name), body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: Self.owner)
+            bucket: Self.bucket, key: try key(name), body: .stored(receipt), etag: EntityTag(high: 1, low: 2), owner: Self.owner
+        )
     }
 
     @Test("A closed engine refuses everything at once, and may be closed again")

@@ -23,10 +23,6 @@ package protocol BodyStore: AnyObject, Sendable {
     /// Takes as long as a new body would wait behind the others.
     func passQueues() async
 
-    /// The nodes that hold a new body, for the operation that names it; a second call returns none. In a cluster they must form
-    /// a quorum (`areBodiesDurable`). A single node reports none.
-    func takeHolders(of id: BodyID) -> [UInt64]
-
     /// An id that no body has had.
     func makeBodyID() -> BodyID
     /// Writes the files of a body that is moving back from an outside store.

@@ -46,8 +46,6 @@ final class FileBodyStore: BodyStore {
 
     func discard(_ ids: [BodyID]) async { await files.delete(ids) }
 
-    func takeHolders(of id: BodyID) -> [UInt64] { [] }
-
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
         let answers = try? await files.keeps(ids)
         return ids.indices.map { answers?[$0] == true ? [] : nil }
@@ -132,8 +130,8 @@ private final class FileBodyWriter: ObjectBodyWriter {
         do throws(ObjectDataStoreError) { try await writer.write(bytes) } catch { throw EngineError(error) }
     }
 
-    func finish() async throws(EngineError) -> StoredBody {
-        do throws(ObjectDataStoreError) { return try await writer.finish() } catch { throw EngineError(error) }
+    func finish() async throws(EngineError) -> BodyReceipt {
+        do throws(ObjectDataStoreError) { return BodyReceipt(try await writer.finish()) } catch { throw EngineError(error) }
     }
 
     func abort() async {

@@ -186,7 +186,6 @@ package final class OutsideBodyStore: BodyStore {
 
     package func makeBodyID() -> BodyID { local.makeBodyID() }
     package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await local.makeWriter() }
-    package func takeHolders(of id: BodyID) -> [UInt64] { local.takeHolders(of: id) }
     package func abandonReturn(of ids: [BodyID]) { local.abandonReturn(of: ids) }
 
     package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {

@@ -79,14 +79,14 @@ package actor OutsideWriter: ObjectBodyWriter {
         }
     }
 
-    package func finish() async throws(EngineError) -> StoredBody {
+    package func finish() async throws(EngineError) -> BodyReceipt {
         if let refusal { throw refusal }
         refusal = EngineError(.invalidArgument, "the writer has ended")
         if !length.isMultiple(of: OutsideSegments.blockByteCount) { endBlock() }
         if filling != nil { try await startPut() }
         while !puts.isEmpty { try await awaitOldestPut() }
         try await engine.outside.verifyStamp(of: store)
-        return StoredBody(id: copy.body, length: length)
+        return BodyReceipt(StoredBody(id: copy.body, length: length))
     }
 
     /// Releases the reservation and deletes the segments in the background, unless the copy has been named.

@@ -36,7 +36,7 @@ extension BucketRewind {
             bucket: bucket, key: key, body: body, etag: info.etag, checksum: info.checksum, attributes: info.attributes,
             owner: info.owner, protection: ObjectProtection(encryption: info.protection?.encryption))
         do throws(EngineError) { return try await commit(checks, .putObject(put)) } catch {
-            if case .stored(let stored) = body, !error.isOutcomeUnknown { await engine.discardBody(stored) }
+            if case .stored(let stored, _) = body, !error.isOutcomeUnknown { await engine.discardBody(stored) }
             throw error
         }
     }

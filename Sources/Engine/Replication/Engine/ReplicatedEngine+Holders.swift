@@ -15,9 +15,9 @@ extension ReplicatedEngine {
         _ payload: MetadataOperation.Payload, _ level: WriteLevel, milliseconds: UInt64,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
-        let named = payload.changes.compactMap { $0.storedBody }.filter { !$0.id.isBornOutside }
-        let each = named.map { replicatedBodies.takeHolders(of: $0.id) }
-        let holders = (each.first ?? []).filter { node in each.allSatisfy { $0.contains(node) } }
+        let receipts = payload.changes.compactMap { $0.receipt }.filter { !$0.body.id.isBornOutside }
+        let named = receipts.map(\.body)
+        let holders = (receipts.first?.holders ?? []).filter { node in receipts.allSatisfy { $0.holders.contains(node) } }
         let deadline = BootClock.now.adding(milliseconds: milliseconds)
         // Earlier versions release the bodies of a transaction that they refuse.
         let mayOfferAgain = if case .change = payload { true } else { node.clusterVersion >= .sites }

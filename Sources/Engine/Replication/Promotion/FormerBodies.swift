@@ -51,7 +51,6 @@ final class FormerBodies: BodyStore {
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { throw Self.readOnly }
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter { throw Self.readOnly }
     func discard(_ ids: [BodyID]) async {}
-    func takeHolders(of id: BodyID) -> [UInt64] { [] }
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] { ids.map { _ in nil } }
     func abandonReturn(of ids: [BodyID]) {}
 }

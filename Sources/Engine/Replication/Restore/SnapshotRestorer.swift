@@ -500,7 +500,7 @@ package final class SnapshotRestorer: Sendable {
                 do throws(EngineError) { try await writer.write(ByteBuffer(bytes: bytes)) } catch { throw .refused(error) }
                 did(bytes.count)
             }
-            do throws(EngineError) { return try await writer.finish() } catch { throw .refused(error) }
+            do throws(EngineError) { return try await writer.finish().body } catch { throw .refused(error) }
         } catch {
             await writer.abort()
             throw error

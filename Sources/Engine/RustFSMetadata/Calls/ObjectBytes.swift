@@ -125,9 +125,9 @@ struct Upload: Sendable {
     mutating func finish() async throws(MetadataError) -> StoredContent {
         let etag = EntityTag(md5: Array(hash.finalize()))
         guard let writer else { return StoredContent(.inline(small), etag) }
-        let body = try await answering { () async throws(EngineError) in try await writer.finish() }
+        let receipt = try await answering { () async throws(EngineError) in try await writer.finish() }
         self.writer = nil
-        return StoredContent(.stored(body), etag)
+        return StoredContent(.stored(receipt), etag)
     }
 
     /// Removes what was written, unless it is finished.

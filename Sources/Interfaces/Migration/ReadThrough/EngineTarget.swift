@@ -43,7 +43,7 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
         do { try await commit([.putObject(put)] + removingPlaceholder(of: object)) } catch let error as EngineError
             where !error.isOutcomeUnknown
         {
-            if case .stored(let stored) = body { await engine.discardBody(stored) }
+            if case .stored(let stored, _) = body { await engine.discardBody(stored) }
             throw error
         }
     }

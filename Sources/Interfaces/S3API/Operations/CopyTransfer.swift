@@ -132,10 +132,11 @@ extension S3Operations {
         try await objects.checkRoom(for: range.upperBound - range.lowerBound, part: part, request.facts)
         var hasher = hasher
         let body = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: UInt64(range.count))
-        let stored = try await objects.storing(body, request.facts, cipher: cipher, part: part ?? 0) { writer throws(S3Error) in
+        let receipt = try await objects.storing(body, request.facts, cipher: cipher, part: part ?? 0) {
+            writer throws(S3Error) in
             hasher = try await transfer(range, from: reader, to: writer, hasher, request)
         }
-        return (.stored(stored), hasher)
+        return (.stored(receipt), hasher)
     }
 
     private func wholeContent(

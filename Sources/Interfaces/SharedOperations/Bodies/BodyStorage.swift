@@ -61,10 +61,10 @@ extension ObjectOperations {
             }
             let (cipher, storageClass) = try await beforeStoring()
             let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
-            let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
+            let receipt = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 _ = try await append(bytes, to: writer, ContentHasher(md5: false, checksum: nil), request, on: body.eventLoop)
             }
-            return (ReceivedContent(body: .stored(stored), digests: digests), request)
+            return (ReceivedContent(body: .stored(receipt), digests: digests), request)
         case .streamed(let stream):
             var pending = ByteBuffer()
             if (stream.declaredByteCount ?? 0) <= UInt64(VersionBody.inlineByteCountMax) {
@@ -87,7 +87,7 @@ extension ObjectOperations {
             let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
             let first = pending
             var admitted = request
-            let stored = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
+            let receipt = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
                 var piece: ByteBuffer? = first
                 while let bytes = piece {
                     try await access.credentials.requireValid(request.identity)
@@ -100,7 +100,7 @@ extension ObjectOperations {
             }
             var digests = await stream.digests
             digests.checksum = digests.checksum ?? hasher.objectChecksum
-            return (ReceivedContent(body: .stored(stored), digests: digests), admitted)
+            return (ReceivedContent(body: .stored(receipt), digests: digests), admitted)
         }
     }
 
@@ -127,7 +127,7 @@ extension ObjectOperations {
     package func write<Change: WriteRequest>(
         naming content: VersionBody, _ request: ClientRequest, _ make: (ClientRequest) async throws(S3Error) -> Change
     ) async throws(S3Error) -> (change: Change, reply: Change.Reply) {
-        guard case .stored(let stored) = content else {
+        guard case .stored(let stored, _) = content else {
             return try await access.repeating(request) {
                 request async throws(S3Error) -> (change: Change, reply: Change.Reply) in
                 let change = try await make(request)
@@ -159,7 +159,7 @@ extension ObjectOperations {
     package func storing(
         _ body: NewBody, _ request: ClientRequest, cipher: ObjectCipher?, part: UInt16,
         _ write: (any ObjectBodyWriter) async throws(S3Error) -> Void
-    ) async throws(S3Error) -> StoredBody {
+    ) async throws(S3Error) -> BodyReceipt {
         let line = line(of: request.identity)
         if await line?.openBody() == false { throw .beyondShare }
         defer { line?.closeBody() }
@@ -170,7 +170,7 @@ extension ObjectOperations {
         do throws(S3Error) {
             try await write(writer)
             try await access.credentials.requireValid(request.identity)
-            return try await inTurn(of: request.identity) { [writer] () async throws(S3Error) -> StoredBody in
+            return try await inTurn(of: request.identity) { [writer] () async throws(S3Error) -> BodyReceipt in
                 try await request.answering { () async throws(EngineError) in try await writer.finish() }
             }
         } catch {

@@ -239,7 +239,7 @@ struct OperationEncoder: RequestVisitor {
             bytes.append(2)
             writeInteger(length)
             write(description.readableBytesUInt8Span)
-        case .stored(let stored):
+        case .stored(let stored, _):
             bytes.append(1)
             write(stored.id)
             writeInteger(stored.length)

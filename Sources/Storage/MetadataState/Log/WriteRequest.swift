@@ -77,7 +77,7 @@ struct OperationTraits {
         switch body {
         case nil: break
         case .inline(let bytes)?: inlineByteCount = bytes.readableBytes
-        case .stored(let stored)?:
+        case .stored(let stored, _)?:
             storedBody = stored
             if stored.id.isBornOutside { self.neededVersion = max(neededVersion, .outsideStores) }
         case .external(let description, _)?:
@@ -120,6 +120,18 @@ extension MetadataChange {
     package var storedBody: StoredBody? { traits.storedBody }
     package var inlineByteCount: Int { traits.inlineByteCount }
     package var positionCount: UInt32 { traits.positionCount }
+
+    /// The receipt of `storedBody`. It is not among the traits, because every small put computes those.
+    package var receipt: BodyReceipt? {
+        let content: VersionBody? =
+            switch self {
+            case .putObject(let request): request.body
+            case .putPart(let request): request.body
+            default: nil
+            }
+        guard case .stored(let body, let holders)? = content else { return storedBody.map { BodyReceipt($0) } }
+        return BodyReceipt(body, holders: holders)
+    }
 
     /// Whether it is a put that carries its whole body, of at most 16 KiB.
     package var isSmallPut: Bool {

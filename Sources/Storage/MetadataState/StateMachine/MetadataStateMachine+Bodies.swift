@@ -74,7 +74,7 @@ extension MetadataStateMachine {
     func requireUnreferenced(
         _ body: VersionBody, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        guard case .stored(let stored) = body else { return }
+        guard case .stored(let stored, _) = body else { return }
         if try writer.contains(KeySchema.body(stored.id), in: KeySchema.bodies) {
             throw .refused(.invalidArgument, "the body belongs to an object already")
         }

@@ -132,7 +132,7 @@ extension MetadataStateMachine {
                 unsafe writer.putInline($0, for: KeySchema.inlinePart(request.upload.uploadID, request.number))
             }
             try refer(to: Array(description.readableBytesView), account: bucket.owner, &writer)
-        case .stored(let stored):
+        case .stored(let stored, _):
             record.location = .stored(stored.id)
             try addReference(to: stored, from: .part(key: key), &writer, &effects)
         }

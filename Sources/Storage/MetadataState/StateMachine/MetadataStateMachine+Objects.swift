@@ -39,7 +39,7 @@ extension MetadataStateMachine {
         case .external(let description, _):
             record.flags.formUnion([.hasInline, .isExternal])
             record.bodyHash = unsafe description.withUnsafeReadableBytes { unsafe BodyHash.hash($0) }
-        case .stored(let stored):
+        case .stored(let stored, _):
             record.flags.insert(.hasSingleBody)
             record.bodyID = stored.id
         }
