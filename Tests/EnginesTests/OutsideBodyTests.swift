@@ -264,7 +264,7 @@ struct OutsideBodyTests {
         do {
             if engine.bucketAtHand(EngineBed.bucket.name) == nil {
                 try await engine.makeBucket()
-                _ = try await engine.outside.verifiedStore("far")
+                _ = try await engine.verifiedStore("far")
                 _ = try await engine.write(OutsideChange.place(bucket: EngineBed.bucket.name, .store("far"), move: false))
             }
             try await body(engine)

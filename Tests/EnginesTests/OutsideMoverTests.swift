@@ -42,7 +42,7 @@ import Testing
         do {
             try await engine.makeBucket()
             try await engine.put("k", .stored(try await engine.storeBody(bytes.readableBytes, seed: 1)))
-            _ = try await engine.outside.verifiedStore("far")
+            _ = try await engine.verifiedStore("far")
             try await body(engine, mover)
         } catch { Issue.record(error) }
         await engine.close()

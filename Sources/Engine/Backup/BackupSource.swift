@@ -17,19 +17,19 @@ package struct BackupSource: Sendable {
     /// The engine's own files.
     package var bodies: any BodyStore
     /// Nil: no engine runs on the state, so no body moves.
-    let outside: OutsideBodyStore?
+    let outside: BodyRouter?
     /// The cluster that a state belongs to; nil: none.
     package var cluster: @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
 
     package init(
-        keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore,
+        keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore, outside: BodyRouter? = nil,
         store: @escaping @Sendable () throws(Closed) -> RocksDBStore,
         cluster: @escaping @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
     ) {
         self.keyValuePath = keyValuePath
         self.fileSystem = fileSystem
-        outside = bodies as? OutsideBodyStore
-        self.bodies = outside?.local ?? bodies
+        self.outside = outside
+        self.bodies = bodies
         self.store = store
         self.cluster = cluster
     }
@@ -55,7 +55,7 @@ package struct BackupSource: Sendable {
                 } catch {
                     guard error.isLoss else { throw BackupError(error) }
                     // Unlike a request, this must not wait for a leader or for the applier.
-                    guard let outside, let moved = try? await outside.location(of: body.id, .eventual)?.copy, moved != source
+                    guard let outside, let moved = try? await outside.location(of: body.id)?.copy, moved != source
                     else {
                         throw .body(body, error.reported)
                     }
@@ -100,7 +100,7 @@ extension BackedUpEngine {
 extension LocalEngine: BackedUpEngine {
     package var backupSource: BackupSource {
         BackupSource(
-            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: outside,
+            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies, outside: outside,
             store: { [weak self] () throws(EngineError) in
                 guard let self else { throw EngineError(.unavailable, "the engine is closed") }
                 return store

@@ -82,7 +82,7 @@ struct StateClaim: Sendable {
         "the outside store \(store) is not the one that holds the snapshot's bodies: its bucket lacks \(OutsideStoreRecord.markerKey(id)). Check its url, bucket and prefix"
     }
 
-    func note(in outside: OutsideBodyStore) {
+    func note(in outside: BodyRouter) {
         for store in stores { outside.noteSoon(taking.claim, in: store.record.name) }
     }
 

@@ -65,7 +65,7 @@ extension Administrator {
         if let name = command.place?.store { try requireConfigured(name) }
         try await forwarding { () async throws(EngineError) in
             guard try await engine.hasOutsideStores() else { throw .olderMembers }
-            if let name = command.place?.store { _ = try await engine.outside.verifiedStore(name, afresh: true) }
+            if let name = command.place?.store { _ = try await engine.verifiedStore(name, afresh: true) }
         }
         guard let bucket = command.bucket else {
             try await write(OutsideChange.placeDefault(target))

@@ -31,7 +31,7 @@ extension Administrator {
 
     package func confirmBucket(store name: String) async throws(AdministrationError) {
         try requireConfigured(name)
-        try await forwarding { () async throws(EngineError) in try await engine.outside.confirmBucket(of: name) }
+        try await forwarding { () async throws(EngineError) in try await engine.confirmBucket(of: name) }
     }
 
     /// Returns false if no store has such a claim.

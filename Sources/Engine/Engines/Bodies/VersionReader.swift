@@ -17,9 +17,9 @@ package struct VersionReader: ObjectBodyReader {
     }
 
     /// - Parameter content: its bodies have been pinned for this reader.
-    init(_ content: ObjectContent, store: any BodyStore) {
+    init(_ content: ObjectContent, reader: any StoredBodyReader, _ lifetimes: BodyLifetimes) {
         self.content = content
-        pinned = PinnedBodies(content.storedBodies, store: store)
+        pinned = PinnedBodies(content.storedBodies, reader: reader, lifetimes)
     }
 
     package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
@@ -54,10 +54,10 @@ private final class PinnedBodies: Sendable {
     private let ids: [BodyID]
     private let lifetimes: BodyLifetimes
 
-    init(_ ids: [BodyID], store: any BodyStore) {
+    init(_ ids: [BodyID], reader: any StoredBodyReader, _ lifetimes: BodyLifetimes) {
         self.ids = ids
-        reader = store.makeReader(for: .request)
-        lifetimes = store.lifetimes
+        self.reader = reader
+        self.lifetimes = lifetimes
     }
 
     deinit { lifetimes.unpin(ids) }

@@ -131,7 +131,7 @@ package final class LifecycleWorker: Sendable {
     private func firstUnusableStore(of found: [LifecycleScan.Finding], _ engine: some CoordinatedEngine) async -> String? {
         for store in Set(found.filter { $0.item.kind == .transition }.map(\.item.store)) {
             guard (try? engine.publication.view())?.outside?[store: store] == nil else { continue }
-            if (try? await engine.outside.verifiedStore(store)) == nil { return store }
+            if (try? await engine.verifiedStore(store)) == nil { return store }
         }
         return nil
     }

@@ -16,7 +16,7 @@ import Synchronization
 /// written. Before the disk is full, writes get `.noSpace`, which passes as soon as there is space again.
 package final class LocalEngine: CoordinatedEngine {
     package let store: RocksDBStore
-    package let outside: OutsideBodyStore
+    package let outside: BodyRouter
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
@@ -63,10 +63,11 @@ package final class LocalEngine: CoordinatedEngine {
         clock = configuration.clock
         afterClosing = configuration.afterClosing
         self.fileSystem = fileSystem
-        outside = OutsideBodyStore(
-            configuration.outside, local: files, publication: publication, reservedByteCount: configuration.reservedByteCount,
+        outside = BodyRouter(
+            configuration.outside, local: files, publication: publication, threads: readThreads,
+            reservedByteCount: configuration.reservedByteCount,
             fileSystem: fileSystem, workers: workers, logger: logger)
-        outside.start(in: self)
+        outside.start()
     }
 
     private static func openStore(_ configuration: LocalEngineConfiguration) throws(EngineError) -> RocksDBStore {

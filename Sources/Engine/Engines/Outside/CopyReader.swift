@@ -42,12 +42,12 @@ final class CopyReader: Sendable {
     /// A longer read begins with a short GET, because Ceph loads a range in pieces of 4 MiB (`rgw_get_obj_max_req_size`).
     private static let longReadByteCount = 4 * Int(OutsideSegments.contentByteCount)
 
-    private let bodies: OutsideBodyStore
+    private let bodies: BodyRouter
     private let cache: SegmentCache?
     /// A read takes it out while it runs, so concurrent reads never share a stream.
     private let cursor = Mutex(Cursor())
 
-    init(_ bodies: OutsideBodyStore, cache: SegmentCache?) { (self.bodies, self.cache) = (bodies, cache) }
+    init(_ bodies: BodyRouter, cache: SegmentCache?) { (self.bodies, self.cache) = (bodies, cache) }
 
     func read(
         _ body: StoredBody, from copy: OutsideCopy, at offset: UInt64, maxByteCount: Int, plan: ReadPlan?
@@ -154,7 +154,7 @@ final class CopyReader: Sendable {
         let blocks = BlockRun.blocks(covering: range)
         let task = Task { [bodies] () -> BlockStream? in
             var copy: OutsideCopy? = read.copy
-            if body != read.body { copy = try? await bodies.location(of: body.id, .eventual)?.copy }
+            if body != read.body { copy = try? await bodies.location(of: body.id)?.copy }
             guard let copy, copy.store == read.copy.store else { return nil }
             return try? await BlockStream.open(blocks, of: body, copy, in: read.store, permit: permit)
         }

@@ -44,7 +44,7 @@ package final class OutsideCollector: Sendable {
     /// Two for each configured store.
     package var workers: [Worker] {
         settings.stores.flatMap {
-            [worker(for: $0), engine.outside.stampWorker(for: $0.name, every: .milliseconds(hourMilliseconds))]
+            [worker(for: $0), engine.stampWorker(for: $0.name, every: .milliseconds(hourMilliseconds))]
         }
     }
 
@@ -149,7 +149,7 @@ package final class OutsideCollector: Sendable {
         // Looking at claims must not register a store, and one that is not registered has no marker.
         var client = settings.stores.first { $0.name == store }?.client
         if try engine.publication.view().outside?[store: store] != nil {
-            client = try await engine.outside.verifiedStore(store, afresh: true)
+            client = try await engine.verifiedStore(store, afresh: true)
             try await engine.outside.verifyStamp(of: engine.outside.store(named: store), afresh: true)
         }
         return try await steps.run(in: client, named: store, on: engine)
@@ -244,7 +244,7 @@ package final class OutsideCollector: Sendable {
     /// Deletion begins after `keep_days`. Adopting the cluster's own lineage ends a stop that a clone or a rollback has caused.
     package func adopt(_ lineage: OutsideID) async throws(EngineError) {
         // A cluster that has stored nothing yet gets its lineage here.
-        for store in settings.stores { _ = try await engine.outside.verifiedStore(store.name) }
+        for store in settings.stores { _ = try await engine.verifiedStore(store.name) }
         let view = try await engine.view(.linearizable)
         let unknown = EngineError(.preconditionFailed, "no outside store has lineage \(lineage)")
         guard let lineages = view.outside?.lineages else { throw unknown }

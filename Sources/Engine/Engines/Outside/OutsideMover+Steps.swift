@@ -53,14 +53,14 @@ extension OutsideMover {
     /// Writes the body to its target. If that is a store, it also completes the move.
     private func copy(_ attempt: inout MoveAttempt) async throws(EngineError) {
         let (body, outside) = (attempt.move.body, engine.outside)
-        let source = outside.makeReader(for: .backup)
+        let source = engine.makeBodyReader(for: .backup)
         // Nothing is reserved for a body that cannot be read at all.
         var bytes = try await piece(of: body, at: 0, from: source)
         let writer: any ObjectBodyWriter
         var reserved: OutsideCopy?
         if let store = attempt.move.target.store {
             try await requireReads(from: store)
-            let made = try await outside.makeWriter(copying: body.id, to: store)
+            let made = try await engine.makeBodyWriter(copying: body.id, to: store)
             writer = made
             reserved = made.copy
         } else {

@@ -84,10 +84,10 @@ package final class OutsideScrub: Sendable {
     }
 
     package func scrub(_ store: String) async throws(EngineError) -> Report {
-        var pass = OutsideScrubPass(engine, try await engine.outside.verifiedStore(store, afresh: true), named: store)
+        var pass = OutsideScrubPass(engine, try await engine.verifiedStore(store, afresh: true), named: store)
         let report = try await pass.run()
         // If the bucket was swapped meanwhile, nothing is lost.
-        _ = try await engine.outside.verifiedStore(store, afresh: true)
+        _ = try await engine.verifiedStore(store, afresh: true)
         reports.withLock { $0[store] = report }
         if report.missingCount + report.damagedCount > 0 {
             logger.error(

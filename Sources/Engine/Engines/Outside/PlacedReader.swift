@@ -6,13 +6,18 @@ import Synchronization
 
 /// Reads each body from where it is now, and follows one that moves while it is being read.
 final class PlacedReader: StoredBodyReader {
-    private let bodies: OutsideBodyStore
+    /// Returns when this node's view has every acknowledged write.
+    typealias CatchUp = @Sendable () async throws -> Void
+
+    private let catchUp: CatchUp
+    private let bodies: BodyRouter
     private let files: any StoredBodyReader
     private let copies: CopyReader
     /// Where the last read succeeded. A nil copy stands for the body's file.
     private let last = Mutex<(body: BodyID, copy: OutsideCopy?)?>(nil)
 
-    init(_ bodies: OutsideBodyStore, files: any StoredBodyReader, cache: SegmentCache?) {
+    init(_ bodies: BodyRouter, files: any StoredBodyReader, cache: SegmentCache?, catchUp: @escaping CatchUp) {
+        self.catchUp = catchUp
         (self.bodies, self.files, copies) = (bodies, files, CopyReader(bodies, cache: cache))
     }
 
@@ -31,7 +36,7 @@ final class PlacedReader: StoredBodyReader {
             }
             if Task.isCancelled { throw failure }
             // A node that is behind may not have seen the move that took the bytes away.
-            let now = try? await bodies.location(of: body.id, failure.isLoss ? .linearizable : .eventual)
+            let now = try? await location(of: body.id, catchingUp: failure.isLoss)
             if let now, now.copy != copy {
                 copy = now.copy
                 continue
@@ -55,9 +60,14 @@ final class PlacedReader: StoredBodyReader {
 
     func failedOffset(in body: BodyID) -> UInt64? { bodies.failedReads[body] ?? files.failedOffset(in: body) }
 
+    private func location(of id: BodyID, catchingUp: Bool) async throws -> BodyLocation? {
+        if catchingUp, try bodies.publication.view().outside != nil { try await catchUp() }
+        return try await bodies.location(of: id)
+    }
+
     private func firstPlace(of id: BodyID) async throws(BodyStoreError) -> OutsideCopy? {
         if let known = last.withLock({ $0 }), known.body == id { return known.copy }
-        do throws(EngineError) { return try await bodies.location(of: id, .eventual)?.copy } catch {
+        do throws(EngineError) { return try await bodies.location(of: id)?.copy } catch {
             throw BodyStoreError(reported: error, isLoss: false)
         }
     }

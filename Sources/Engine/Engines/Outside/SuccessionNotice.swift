@@ -28,7 +28,7 @@ package struct SuccessionNotice: Hashable, Sendable {
     }
 }
 
-extension OutsideBodyStore {
+extension BodyRouter {
     /// - Returns: whether every store that the state knows has the notice now.
     package func post(_ notice: SuccessionNotice) async -> Bool {
         guard let clients = try? registeredClients() else { return false }
@@ -76,7 +76,7 @@ extension OutsideBodyStore {
     }
 
     private func registeredClients() throws(EngineError) -> [any OutsideStore] {
-        let state = try engine().publication.view().outside
+        let state = try publication.view().outside
         return settings.stores.filter { state?[store: $0.name] != nil }.map(\.client)
     }
 }

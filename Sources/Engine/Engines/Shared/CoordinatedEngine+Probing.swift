@@ -83,7 +83,7 @@ extension CoordinatedEngine {
         defer { bodies.lifetimes.unpin(needs.flatMap(\.bodies).map(\.id)) }
         let deadline = ContinuousClock.now + Probe.patience
         return await withTaskGroup(of: (Int, Unreadable?).self) { group in
-            var waiting = Probe.all(for: replacements, needs, bodies.makeReader(for: .backup))[...]
+            var waiting = Probe.all(for: replacements, needs, makeBodyReader(for: .backup))[...]
             var failures: [Int: Unreadable] = [:]
             var runningCount = 0
             while true {
@@ -122,7 +122,7 @@ extension CoordinatedEngine {
         case .bytes(let body, let range):
             do throws(BodyStoreError) {
                 // As for a backup, any copy will do, but the cache will not.
-                try await bodies.makeReader(for: .backup).verify(body, range)
+                try await makeBodyReader(for: .backup).verify(body, range)
                 return nil
             } catch {
                 // A source that was deleted or overwritten meanwhile replaces nothing.

@@ -1,3 +1,4 @@
+import NIOPosix
 import KeyValueStore
 package import MetadataState
 package import NIOCore
@@ -34,10 +35,7 @@ extension CoordinatedEngine {
     private func readOnPool<Value: Sendable>(
         _ view: EngineView, _ body: @escaping @Sendable (EngineReader) throws(MetadataReadError) -> Value
     ) async throws(EngineError) -> Value {
-        let outcome = await readThreads.runBlocking {
-            Result { () throws(MetadataReadError) in try body(EngineReader(view, tier: .all)) }
-        }
-        return try Self.value(outcome)
+        try await view.read(on: readThreads, body)
     }
 
     /// Reads a page on the pool, step by step.
@@ -51,13 +49,7 @@ extension CoordinatedEngine {
                 return partial.isComplete ? .success(partial.page) : nil
             } catch { return .failure(error) }
         }
-        return try Self.value(outcome)
-    }
-
-    /// - Parameter outcome: of work on the pool; `nil`: the pool has stopped.
-    private static func value<Value>(_ outcome: Result<Value, MetadataReadError>?) throws(EngineError) -> Value {
-        guard let outcome else { throw EngineError(.unavailable, "the engine is stopping") }
-        do throws(MetadataReadError) { return try outcome.get() } catch { throw error.onDisk }
+        return try EngineView.value(outcome)
     }
 
     // MARK: Buckets
@@ -203,7 +195,7 @@ extension CoordinatedEngine {
             throw error
         }
         lifetimes.endLookup(lookup, pinning: content.storedBodies)
-        return (info, VersionReader(content, store: bodies))
+        return (info, VersionReader(content, reader: makeBodyReader(for: .request), lifetimes))
     }
 
     // MARK: Listing
@@ -288,5 +280,23 @@ extension CoordinatedEngine {
         try await readOnPool(try await view(request.read)) { reader throws(MetadataReadError) in
             try reader.metadata.listMultipartUploads(request, in: try reader.bucket(request.bucket))
         }
+    }
+}
+
+extension EngineView {
+    /// Reads this view on threads that may wait for the disk.
+    func read<Value: Sendable>(
+        on threads: NIOThreadPool, _ body: @escaping @Sendable (EngineReader) throws(MetadataReadError) -> Value
+    ) async throws(EngineError) -> Value {
+        let outcome = await threads.runBlocking {
+            Result { () throws(MetadataReadError) in try body(EngineReader(self, tier: .all)) }
+        }
+        return try Self.value(outcome)
+    }
+
+    /// - Parameter outcome: of work on the pool; `nil`: the pool has stopped.
+    fileprivate static func value<Value>(_ outcome: Result<Value, MetadataReadError>?) throws(EngineError) -> Value {
+        guard let outcome else { throw EngineError(.unavailable, "the engine is stopping") }
+        do throws(MetadataReadError) { return try outcome.get() } catch { throw error.onDisk }
     }
 }

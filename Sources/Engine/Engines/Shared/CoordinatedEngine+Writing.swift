@@ -69,6 +69,6 @@ extension CoordinatedEngine {
             try reader.metadata.record(key, in: KeySchema.bodies) { _ in } != nil
         }
         // Where that cannot be told, the next start's sweep decides.
-        if isReferenced == false { await bodies.discard([body.id]) }
+        if isReferenced == false { await discardUnnamed(body.id) }
     }
 }

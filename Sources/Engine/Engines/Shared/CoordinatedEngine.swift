@@ -8,7 +8,7 @@ package import NIOPosix
 /// Reads take the newest view and run where their caller is, as long as the store can answer from memory.
 package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionReader {
     var publication: EnginePublication { get }
-    var outside: OutsideBodyStore { get }
+    var outside: BodyRouter { get }
     /// Where reads run that may need the disk.
     var readThreads: NIOThreadPool { get }
     var gates: WorkGates { get }
@@ -36,7 +36,8 @@ package protocol CoordinatedEngine: ObjectEngine where BodyReader == VersionRead
 extension CoordinatedEngine {
     /// Whether this node does the work that one node does for all: it is the leader, or a single node.
     package var isInCharge: Bool { workers.isInCharge() }
-    package var bodies: any BodyStore { outside }
+    /// The engine's own files. `makeBodyWriter` and `makeBodyReader` also reach outside stores.
+    package var bodies: any BodyStore { outside.local }
 
     @inline(__always)
     package func submit(
@@ -44,8 +45,9 @@ extension CoordinatedEngine {
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) { submit(payload, consistency: consistency, waitedMilliseconds: 0, completion: completion) }
 
-    package func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
-        try await outside.makeWriter(for: body)
+    /// Reads bodies wherever they are. The caller keeps them from being deleted, through `bodies.lifetimes`.
+    package func makeBodyReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
+        outside.makeReader(for: purpose) { _ = try await self.view(.linearizable) }
     }
 
     package func outsideStore(ofClass storageClass: String) -> String? { outside.storeName(ofClass: storageClass) }

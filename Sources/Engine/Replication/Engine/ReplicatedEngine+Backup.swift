@@ -1,3 +1,4 @@
+import Engines
 package import Backup
 import MetadataState
 import Raft
@@ -8,7 +9,7 @@ extension ReplicatedEngine: BackedUpEngine {
     package var backupSource: BackupSource {
         let version = supportedVersion
         return BackupSource(
-            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: outside,
+            keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies, outside: outside,
             store: { [weak node] () throws(EngineError) in
                 guard let node, !node.isClosed else { throw EngineError(.unavailable, "the engine is closed") }
                 return node.applier.store

@@ -49,7 +49,7 @@ package struct ReplicatedEngineConfiguration: Sendable {
 package final class ReplicatedEngine: CoordinatedEngine {
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
-    package let outside: OutsideBodyStore
+    package let outside: BodyRouter
     package let readThreads: NIOThreadPool
     package let gates: WorkGates
     package let workers: WorkerRunner
@@ -107,8 +107,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
         restorer = SnapshotRestorer(node, bodies: bodies, keyValuePath: path, fileSystem: fileSystem, logger: logger)
         publication = node.publication
         deadlines = DeadlineClock(node.publication, clock: configuration.clock())
-        outside = OutsideBodyStore(
-            configuration.outside, local: bodies, publication: node.publication,
+        outside = BodyRouter(
+            configuration.outside, local: bodies, publication: node.publication, threads: readThreads,
             reservedByteCount: configuration.reservedByteCount,
             fileSystem: fileSystem, workers: workers, logger: logger)
         (self.node, self.readThreads, self.stamp, self.timeout) = (node, readThreads, stamp, timeout)
@@ -122,7 +122,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         node.applier.takeFiles { await replacements.write($0, to: $1) }
         restorer.attach(to: self)
         readThreads.start()
-        outside.start(in: self)
+        outside.start()
     }
 
     /// Begins to talk to the peers. - Returns: the address where they reach this node.

@@ -1,3 +1,4 @@
+package import NIOPosix
 package import BodyIdentity
 package import FileAccess
 package import Logging
@@ -5,30 +6,30 @@ package import MetadataState
 import ObjectDataStore
 import Synchronization
 
-/// An engine's bodies, wherever they are: in its own files or in outside stores.
-package final class OutsideBodyStore: BodyStore {
+/// Leads to an engine's bodies, wherever they are: in its own files, in the cache or in outside stores.
+///
+/// It only reads the published state. Whatever needs the log, such as a reservation, is a method of the engine.
+package final class BodyRouter: Sendable {
     package let settings: OutsideSettings
     /// The engine's own files.
     package let local: any BodyStore
     let failedReads = FailedReads()
-    private let publication: EnginePublication
+    let publication: EnginePublication
+    private let threads: NIOThreadPool
     private let stores: [WatchedStore]
     private let cache: SegmentCache?
     /// The cache is used only by a node that has outside stores, or that learns that it is a reader.
     private let isCacheDormant = Mutex(true)
     /// For a reader's requests to the members.
     private let peerReads = MemoryAllowance(byteCountMax: 32 << 20)
-    private let owner = Mutex<Owner>(Owner())
     private let workers: WorkerRunner
 
-    private struct Owner: Sendable { weak var engine: (any AnyObject & CoordinatedEngine)? }
-
     package init(
-        _ settings: OutsideSettings, local: any BodyStore, publication: EnginePublication, reservedByteCount: UInt64,
-        fileSystem: any FileSystem, workers: WorkerRunner, logger: Logger
+        _ settings: OutsideSettings, local: any BodyStore, publication: EnginePublication, threads: NIOThreadPool,
+        reservedByteCount: UInt64, fileSystem: any FileSystem, workers: WorkerRunner, logger: Logger
     ) {
         self.workers = workers
-        (self.settings, self.local, self.publication) = (settings, local, publication)
+        (self.settings, self.local, self.publication, self.threads) = (settings, local, publication, threads)
         stores = settings.stores.map {
             WatchedStore($0, uploadByteCount: settings.memoryByteCount / settings.stores.count, logger: logger)
         }
@@ -39,8 +40,7 @@ package final class OutsideBodyStore: BodyStore {
     }
 
     /// Opens the cache and starts the probes. `close` must follow.
-    package func start(in engine: any AnyObject & CoordinatedEngine) {
-        owner.withLock { $0.engine = engine }
+    package func start() {
         if !stores.isEmpty { startCache() }
         workers.start(stores.map(probeWorker))
     }
@@ -72,11 +72,6 @@ package final class OutsideBodyStore: BodyStore {
         await cache?.close()
     }
 
-    func engine() throws(EngineError) -> any CoordinatedEngine {
-        guard let engine = owner.withLock({ $0.engine }) else { throw EngineError(.unavailable, "the engine is closed") }
-        return engine
-    }
-
     // MARK: Stores
 
     package func storeName(ofClass storageClass: String) -> String? {
@@ -90,13 +85,9 @@ package final class OutsideBodyStore: BodyStore {
         return store
     }
 
-    /// The store, registered if it was not yet, and known to be the bucket that the state means.
-    /// - Parameter afresh: reads the marker now, instead of relying on the last probe.
-    package func verifiedStore(_ name: String, afresh: Bool = false) async throws(EngineError) -> any OutsideStore {
-        let store = try store(named: name)
-        if try publication.view().outside?[store: name] == nil { try await register(store) }
-        try await verifyMarker(of: store, afresh: afresh)
-        return store
+    func verifyStamp(of store: WatchedStore, afresh: Bool = false) async throws(EngineError) {
+        guard let lineages = try publication.view().outside?.lineages else { throw Self.replaced }
+        try await store.verify(lineages[store: store.name].stamp, of: lineages.own, afresh: afresh)
     }
 
     func verifyMarker(of store: WatchedStore, afresh: Bool) async throws(EngineError) {
@@ -106,13 +97,9 @@ package final class OutsideBodyStore: BodyStore {
 
     static let replaced = EngineError(.unavailable, "the state has just been replaced")
 
-    /// The marker comes first, so that the state never has an id without one. If nodes race, the first entry decides.
-    private func register(_ store: WatchedStore) async throws(EngineError) {
-        let engine = try engine()
-        guard try await engine.hasOutsideStores() else { throw .olderMembers }
-        guard try await engine.view(.linearizable).outside?[store: store.name] == nil else { return }
-        try await OutsideMarker.put(store.proposedID, in: store, named: store.name)
-        try await engine.prepareWrite(.register(store: store.name, id: store.proposedID, lineage: .random()))
+    /// Has the state note a claim before a round sees it, so that `confirmBucket` can put it back. It does not wait for a leader.
+    package func noteSoon(_ claim: OutsideClaim, in name: String) {
+        try? store(named: name).unnotedClaims.withLock { $0.append(claim) }
     }
 
     /// Checks a store. What it finds in the bucket's settings takes effect on this node at once.
@@ -150,14 +137,14 @@ package final class OutsideBodyStore: BodyStore {
 
     // MARK: Reading
 
-    package func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
+    func makeReader(for purpose: BodyReadPurpose, catchUp: @escaping PlacedReader.CatchUp) -> any StoredBodyReader {
         var files = local.makeReader(for: purpose)
-        if purpose == .request, !keepsFiles {
+        if purpose == .request, !local.keepsFiles {
             startCache()
             files = CachingReader(files, cache: cache, memory: peerReads)
         }
         if stores.isEmpty, (try? publication.view())?.outside == nil { return files }
-        return PlacedReader(self, files: files, cache: purpose == .request ? cache : nil)
+        return PlacedReader(self, files: files, cache: purpose == .request ? cache : nil, catchUp: catchUp)
     }
 
     /// Reads exactly this copy, and never from the cache.
@@ -165,43 +152,14 @@ package final class OutsideBodyStore: BodyStore {
         SingleCopyReader(reader: CopyReader(self, cache: nil), copy: copy)
     }
 
-    /// Nil if the state has never had a store, or no longer knows the body.
-    package func location(of id: BodyID, _ options: ReadOptions) async throws(EngineError) -> BodyLocation? {
-        if try publication.view().outside == nil { return nil }
-        return try await engine().read(options) { reader throws(MetadataReadError) in try reader.metadata.location(of: id) }
-    }
-
-    // MARK: The rest of BodyStore
-
-    package func discard(_ ids: [BodyID]) async {
-        // A reservation that cannot be released now expires.
-        for id in ids where id.isBornOutside { _ = try? await engine().prepareWrite(.discard(id)) }
-        let files = ids.filter { !$0.isBornOutside }
-        if !files.isEmpty { await local.discard(files) }
-    }
-
-    package var lifetimes: BodyLifetimes { local.lifetimes }
-    package var heldCount: Int { local.heldCount }
-    package var keepsFiles: Bool { local.keepsFiles }
-
-    package func makeBodyID() -> BodyID { local.makeBodyID() }
-    package func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await local.makeWriter() }
-    package func abandonReturn(of ids: [BodyID]) { local.abandonReturn(of: ids) }
-
-    package func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
-        try await local.makeWriter(returning: id)
-    }
-
-    package func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
-        await local.findKeepers(of: ids, asOf: index)
-    }
-}
-
-extension CoordinatedEngine {
-    /// Like `canStore(.outsideStores)`, but not false just because this node is behind or the cluster has only now started.
-    package func hasOutsideStores() async throws(EngineError) -> Bool {
-        if canStore(.outsideStores) { return true }
-        _ = try await awaitRead(.linearizable)
-        return try await hasCoordination() && canStore(.outsideStores)
+    /// By this node's newest view. Nil if the state has never had a store, or no longer knows the body.
+    package func location(of id: BodyID) async throws(EngineError) -> BodyLocation? {
+        let view = try publication.view()
+        if view.outside == nil { return nil }
+        let find: @Sendable (EngineReader) throws(MetadataReadError) -> BodyLocation? = { reader throws(MetadataReadError) in
+            try reader.metadata.location(of: id)
+        }
+        if let found = try view.readFromMemory(find) { return found }
+        return try await view.read(on: threads, find)
     }
 }

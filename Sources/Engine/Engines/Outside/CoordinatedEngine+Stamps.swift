@@ -12,20 +12,15 @@ struct StoreIntroduction {
 private typealias LastStamp = (time: ContinuousClock.Instant, counts: OutsideStoreRecord)
 
 /// Performs the steps of `StoreStamp`.
-extension OutsideBodyStore {
-    private static let stampPollPause = Duration.milliseconds(250)
+extension CoordinatedEngine {
+    private static var stampPollPause: Duration { .milliseconds(250) }
     /// A leader that cannot reach the store must not stop the uploads of others.
-    private static let stampPatience = Duration.seconds(3)
-
-    func verifyStamp(of store: WatchedStore, afresh: Bool = false) async throws(EngineError) {
-        guard let lineages = try engine().publication.view().outside?.lineages else { throw Self.replaced }
-        try await store.verify(lineages[store: store.name].stamp, of: lineages.own, afresh: afresh)
-    }
+    private static var stampPatience: Duration { .seconds(3) }
 
     /// Before an upload.
     func requireSharedBucket(_ store: WatchedStore) async throws(EngineError) {
-        try await verifyStamp(of: store)
-        guard try engine().leaderLink != nil, try engine().canStore(.storeEvidence), try record(of: store)?.stamp != nil else {
+        try await outside.verifyStamp(of: store)
+        guard leaderLink != nil, canStore(.storeEvidence), try record(of: store)?.stamp != nil else {
             return
         }
         let task = store.introduction.withLock { introduction in
@@ -38,24 +33,20 @@ extension OutsideBodyStore {
 
     /// Makes this node's bucket the cluster's, although it lacks the current stamp.
     package func confirmBucket(of name: String) async throws(EngineError) {
-        guard try engine().canStore(.storeEvidence) else { throw .olderMembers }
-        guard try await renewStamp(in: store(named: name), isForced: true) else {
+        guard canStore(.storeEvidence) else { throw .olderMembers }
+        guard try await renewStamp(in: outside.store(named: name), isForced: true) else {
             throw EngineError(.preconditionFailed, "another node has just stamped its own bucket; try again")
         }
-    }
-
-    /// Has the state note a claim before a round sees it, so that `confirmBucket` can put it back. It does not wait for a leader.
-    package func noteSoon(_ claim: OutsideClaim, in name: String) {
-        guard (try? engine())?.canStore(.storeEvidence) == true else { return }
-        try? store(named: name).unnotedClaims.withLock { $0.append(claim) }
     }
 
     func stampWorker(for name: String, every period: Duration) -> Worker {
         let schedule = WorkerSchedule(every: Self.stampPollPause, delay: Self.stampPollPause)
         return Worker("outside-stamp/\(name)", schedule, state: LastStamp?.none) { [self] last, context in
-            let store = try self.store(named: name)
-            guard let engine = try? engine(), engine.canStore(.storeEvidence),
-                let state = try? engine.publication.view().outside, let counts = state[store: name]
+            let store = try outside.store(named: name)
+            // Older members could not apply a note, so it is left to a later round of the collector.
+            if !canStore(.storeEvidence) { store.unnotedClaims.withLock { $0.removeAll() } }
+            guard canStore(.storeEvidence),
+                let state = try? publication.view().outside, let counts = state[store: name]
             else { return .idle }
             let record = state.lineages[store: name]
             // A copy of a bucket that is being written to is soon outdated.
@@ -63,12 +54,12 @@ extension OutsideBodyStore {
             let isWanted = record.stamp == nil || record.stamp?.formerLineage != nil || record.isStampWanted
             let isDue = isWanted || last?.time.duration(to: context.clock.now) ?? pause >= pause
             do throws(EngineError) {
-                if engine.leaderLink != nil { try await askForStamp(in: store) }
+                if leaderLink != nil { try await askForStamp(in: store) }
                 while let claim = store.unnotedClaims.withLock({ $0.first }) {
-                    try await engine.prepareWrite(.noteClaim(claim, store: name, exists: true))
+                    try await prepareWrite(.noteClaim(claim, store: name, exists: true))
                     store.unnotedClaims.withLock { _ = $0.removeFirst() }
                 }
-                guard isDue, engine.isInCharge, try await renewStamp(in: store) else { return .idle }
+                guard isDue, isInCharge, try await renewStamp(in: store) else { return .idle }
                 last = (context.clock.now, counts)
                 try? await record.stamp?.deleteEarlier(in: state.lineage).run(in: store, named: name)
             } catch {
@@ -95,11 +86,10 @@ extension OutsideBodyStore {
     }
 
     private func askForStamp(in store: WatchedStore) async throws(EngineError) {
-        let engine = try engine()
-        guard !store.introduction.withLock({ $0.hasAsked }), let lineage = try engine.publication.view().outside?.lineage else {
+        guard !store.introduction.withLock({ $0.hasAsked }), let lineage = try publication.view().outside?.lineage else {
             return
         }
-        let reply = try await engine.prepareWrite(.lineage(LineageChange(.askForStamp, store: store.name, lineage: lineage)))
+        let reply = try await prepareWrite(.lineage(LineageChange(.askForStamp, store: store.name, lineage: lineage)))
         if reply == 1 { store.introduction.withLock { $0.hasAsked = true } }
     }
 
@@ -107,12 +97,12 @@ extension OutsideBodyStore {
     private func renewStamp(in store: WatchedStore, isForced: Bool = false) async throws(EngineError) -> Bool {
         _ = try await verifiedStore(store.name, afresh: true)
         let isRenewed = try await StoreStamp.renew(in: store.name, token: .random(in: 0...UInt64.max), isForced: isForced)
-            .run(in: store, named: store.name, on: engine())
-        try await verifyStamp(of: store, afresh: true)
+            .run(in: store, named: store.name, on: self)
+        try await outside.verifyStamp(of: store, afresh: true)
         return isRenewed
     }
 
     private func record(of store: WatchedStore) throws(EngineError) -> CollectionRecord? {
-        try engine().publication.view().outside?.lineages[store: store.name]
+        try publication.view().outside?.lineages[store: store.name]
     }
 }
