@@ -28,12 +28,17 @@ struct StopRemedyTests {
         #expect(StopRemedy(failure: "No space left on device, then: Input/output error") == .restart)
     }
 
+    @Test("Our own words in an error decide nothing", arguments: ["unknown to this build", "the disk is full"])
+    func wording(_ text: String) {
+        #expect(StopRemedy(StopReason(.replacement(.zero, reason: text))) == .restart)
+    }
+
     @Test("No restart helps a node that was removed, or one whose program is too old")
     func intervention() {
         #expect(StopRemedy(.removed) == .intervention)
         for failure in [ApplyFailure.unknownVersion(.zero, ClusterVersion(99)), .unknownEntry(.zero, .zero, reason: "kind 99")]
         {
-            #expect(StopRemedy(.applyFailed(failure.description)) == .intervention)
+            #expect(StopRemedy(StopReason(failure)) == .intervention)
         }
     }
 }

@@ -36,6 +36,9 @@ package struct FileSystemError: Error, Sendable, CustomStringConvertible {
         self.number = number
     }
 
+    /// The system's words for a full disk.
+    package static var noSpaceReason: String { unsafe String(cString: strerror(ENOSPC)) }
+
     /// The system's words for the error.
     package var reason: String { unsafe String(cString: strerror(number)) }
 

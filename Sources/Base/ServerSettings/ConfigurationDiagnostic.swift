@@ -65,6 +65,8 @@ package struct InvalidConfiguration: Error, Sendable, Equatable, CustomStringCon
 /// Why one value is refused, to be read after the key's name: "is 70000; it must be …".
 package struct ValueProblem: Error, Sendable, Equatable, CustomStringConvertible {
     package var message: String
+    /// The message already explains that the value is a placeholder.
+    var isAboutPlaceholder = false
     package var description: String { message }
 
     package init(_ message: String) { self.message = message }

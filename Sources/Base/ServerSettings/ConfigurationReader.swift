@@ -262,7 +262,7 @@ extension ConfigurationSection {
             }
             return Located(value: value, key: join(path, key), origin: origin)
         } catch {
-            let cause = error.message.contains(Placeholder.advice) ? "" : " (\(Placeholder.advice))"
+            let cause = error.isAboutPlaceholder ? "" : " (\(Placeholder.advice))"
             report(at: origin, key: join(path, key), error.message + (hasPlaceholder ? cause + remedy : ""))
             return nil
         }

@@ -23,7 +23,9 @@ extension ValueType<String> {
         var type = self
         type.parse = { (raw) throws(ValueProblem) in
             guard Placeholder.isCertain(raw.text) else { return try parse(raw) }
-            throw ValueProblem("is a placeholder, and \(Placeholder.advice): it would be used literally as the secret")
+            var problem = ValueProblem("is a placeholder, and \(Placeholder.advice): it would be used literally as the secret")
+            problem.isAboutPlaceholder = true
+            throw problem
         }
         return type
     }

@@ -6,6 +6,8 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     /// The log cannot be written. An fsync that failed is not repeated: what is on the disk is unknown.
     case logFailed(String)
     case applyFailed(String)
+    /// Only a newer program can apply the next entry.
+    case outdated(String)
     /// A snapshot could not be put in the place of the state.
     case installFailed(String)
     /// The node's history is not the cluster's. It may hold acknowledged writes that the others have lost, so nothing is repaired by itself.
@@ -15,6 +17,13 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     case reopening
     /// The operator has chosen that cluster in the place of this node's.
     case superseded(ClusterID)
+
+    package init(_ failure: ApplyFailure) {
+        switch failure {
+        case .unknownEntry, .unknownVersion: self = .outdated(failure.description)
+        case .store, .replacement: self = .applyFailed(failure.description)
+        }
+    }
 
     /// The operator's next decision may change the reason.
     var awaitsDecision: Bool {
@@ -36,7 +45,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .shutdown: "it is being shut down"
         case .removed: "it was removed from the cluster"
         case .logFailed(let detail): "its log failed: \(detail)"
-        case .applyFailed(let detail): "it cannot apply the log: \(detail)"
+        case .applyFailed(let detail), .outdated(let detail): "it cannot apply the log: \(detail)"
         case .installFailed(let detail): "it cannot install a snapshot: \(detail)"
         case .diverged(let detail): "it has diverged from the cluster: \(detail)"
         case .frozen:

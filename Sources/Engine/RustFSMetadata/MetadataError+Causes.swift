@@ -31,14 +31,14 @@ extension MetadataError {
             case .unknownOutcome, .unknownTimeout: .outcomeUnknown
             case .staleRead: .staleRead
             case .timeout: .timeout
-            case .unavailable, .outsideStore: .unavailable
+            case .unavailable, .outsideStore, .outsideStoreFull: .unavailable
             // The library's calls name neither rights, nor uploads in parts, nor moments of the past.
             case .accessDenied, .accessChanged, .noSuchUpload, .invalidPart, .invalidPartOrder, .entityTooSmall,
                 .checksumMismatch, .idempotencyMismatch, .pastUnknown, .rolledBack, .notImplemented, .invalidArgument,
                 .invalidKey, .lockNotEnabled:
                 .invalidArgument
             }
-        let isRevision = error.detail == "x-rustfs-if-revision"
+        let isRevision = error.detail == EngineError.revisionCondition
         self.init(code, isRevision ? "the object does not have that revision" : error.detail, stepIndex: stepIndex)
         currentRevision = error.revision
     }

@@ -12,7 +12,7 @@ extension AdminError {
         let told = S3Error(error)
         if error.isOutcomeUnknown {
             self.init(.gatewayTimeout, AdminErrorDocument.unknownOutcome, "\(told.message) \(advice)")
-        } else if error.code == .outsideStore {
+        } else if error.code == .outsideStore || error.code == .outsideStoreFull {
             // Unlike a client, an operator is told the store's address and its answer.
             self.init(told.httpStatus, AdminErrorDocument.outsideStore, error.sentence)
         } else {

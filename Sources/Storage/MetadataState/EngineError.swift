@@ -57,6 +57,8 @@ package struct EngineError: Error, Sendable, Equatable, CustomStringConvertible 
         case unavailable
         /// An outside store cannot be used right now. The detail is safe to show to the client.
         case outsideStore
+        /// As `outsideStore`, when the store refuses writes for lack of space.
+        case outsideStoreFull
         /// The reply was lost: the write may or may not have happened.
         case unknownOutcome
         /// A read could not be served within the staleness or time that it allows.
@@ -100,6 +102,9 @@ extension EngineError {
     package static let olderMembers = EngineError(.unavailable, "a member runs an older release, or is starting")
 
     package static let rolledBack = EngineError(.rolledBack, "another change of the transaction was refused")
+
+    /// The detail of a failed condition on the revision. Like those of other failed conditions, it is the header's name.
+    package static var revisionCondition: String { "x-rustfs-if-revision" }
 
     /// Of a prefix that a renaming was to empty.
     package static let prefixHasOthers = EngineError(.preconditionFailed, "other objects have the prefix")

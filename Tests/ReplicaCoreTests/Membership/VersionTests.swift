@@ -42,7 +42,7 @@ struct VersionTests {
         node.settings = Self.settings(1)
         try node.begin(at: cluster.now)
         try cluster.run { node.stopReason != nil }
-        guard case .applyFailed(let detail)? = node.stopReason else {
+        guard case .outdated(let detail)? = node.stopReason else {
             Issue.record("\(String(describing: node.stopReason))")
             return
         }

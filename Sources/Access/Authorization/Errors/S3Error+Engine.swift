@@ -144,7 +144,7 @@ extension S3Error {
                 "ServiceUnavailable", .serviceUnavailable, "Service is unable to handle request. Please try again.",
                 headers: [Detail("Retry-After", "1")])
             isUnavailable = true
-        case .outsideStore:
+        case .outsideStore, .outsideStoreFull:
             // What follows the colon may name internal addresses, and goes only to the log.
             let condition = error.detail.prefix { $0 != ":" }
             self.init(

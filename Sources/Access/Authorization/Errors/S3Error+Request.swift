@@ -18,7 +18,7 @@ extension S3Error {
         case .entityTooSmall:
             details.append(Detail("MinSizeAllowed", "5242880"))
         case .preconditionFailed:
-            if error.detail == RevisionHeader.condition {
+            if error.detail == EngineError.revisionCondition {
                 details.append(Detail("Condition", error.detail))
                 break
             }
@@ -28,7 +28,8 @@ extension S3Error {
             .checksumMismatch, .invalidArgument, .keyTooLong, .invalidKey, .limitExceeded, .corruption,
             .ioError, .noSpace, .unavailable, .unknownOutcome, .staleRead, .timeout, .unknownTimeout,
             .notImplemented, .idempotencyMismatch, .rolledBack, .changesExpired, .historyChanged, .pastUnknown, .objectLocked,
-            .lockNotEnabled, .invalidBucketState, .quotaExceeded, .noSuchLease, .repeatedRequest, .outsideStore:
+            .lockNotEnabled, .invalidBucketState, .quotaExceeded, .noSuchLease, .repeatedRequest, .outsideStore,
+            .outsideStoreFull:
             break
         }
     }

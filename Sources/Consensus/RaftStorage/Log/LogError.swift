@@ -25,7 +25,7 @@ package enum LogError: Error, Sendable, CustomStringConvertible {
         case .file(let error): "the log: \(error)"
         case .failed(let error): "the log failed earlier: \(error)"
         case .refused(let refusal): "the log: \(refusal)"
-        case .noSpace: "the log has no segment in reserve and the disk is full"
+        case .noSpace: "the log has no segment in reserve and the disk is full: \(FileSystemError.noSpaceReason)"
         case .entryTooLarge(let index, let count, let max):
             "entry \(index) has \(count) bytes, more than the segment limit of \(max)"
         case .compacted(let first): "the log begins at \(first)"

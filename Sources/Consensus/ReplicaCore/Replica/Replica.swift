@@ -107,7 +107,7 @@ package struct Replica: Sendable {
         case .logFetched(let fetch, let entries): local.core.fetched(fetch, entries)
         case .logFailed(let detail): stop(.logFailed(detail))
         case .applied(let report): applied(report)
-        case .applyFailed(let failure): stop(.applyFailed(failure.description))
+        case .applyFailed(let failure): stop(StopReason(failure))
         case .bodies(let report):
             local.take(report)
             membership.advance(&local)

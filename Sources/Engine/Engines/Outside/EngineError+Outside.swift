@@ -17,5 +17,6 @@ extension EngineError {
             case .missing, .failed: "failed"
             }
         self.init(store: store, condition, error.description)
+        if error.kind == .full { code = .outsideStoreFull }
     }
 }

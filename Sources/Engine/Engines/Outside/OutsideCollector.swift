@@ -113,7 +113,7 @@ package final class OutsideCollector: Sendable {
 
     private func complete(_ round: CollectionRound, in store: String) async throws(EngineError) -> CollectionRound.Report {
         do throws(EngineError) { return try await perform(round.steps, in: store) } catch {
-            guard error.detail.hasPrefix(EngineError(OutsideStoreError(.full, ""), store: store).detail) else { throw error }
+            guard error.code == .outsideStoreFull else { throw error }
             if let report = try? await perform(round.stepsWithoutPuts, in: store) {
                 if report.unconfirmedCount > 0 { return report }
                 _ = update(store) { ($0.deletedCount, $0.unconfirmedCount) = ($0.deletedCount + report.deletedCount, 0) }

@@ -13,9 +13,9 @@ package enum StopRemedy: Sendable, Equatable {
     /// A restart would end in the same state, or do harm.
     case intervention
 
-    /// The C library's texts for ENOSPC, EDQUOT, EMFILE and ENFILE, and the Raft log's for a full disk.
+    /// The C library's texts for ENOSPC, EDQUOT, EMFILE and ENFILE. Our errors quote them, and their own words decide nothing.
     private static let shortages = [
-        "No space left on device", "Disk quota exceeded", "Too many open files", "the disk is full",
+        "No space left on device", "Disk quota exceeded", "Too many open files",
     ]
 
     /// - Parameter failure: the description of an error of storage. RocksDB reports the system's errors only as text.
@@ -26,10 +26,8 @@ package enum StopRemedy: Sendable, Equatable {
 
     package init(_ reason: StopReason) {
         switch reason {
-        case .shutdown, .removed, .diverged, .frozen, .superseded: self = .intervention
+        case .shutdown, .removed, .diverged, .frozen, .superseded, .outdated: self = .intervention
         case .reopening: self = .promotion
-        // Only a newer program can apply the entry.
-        case .applyFailed(let detail) where detail.contains("unknown to this build"): self = .intervention
         case .logFailed(let detail), .applyFailed(let detail), .installFailed(let detail): self.init(failure: detail)
         }
     }

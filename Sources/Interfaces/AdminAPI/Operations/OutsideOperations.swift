@@ -144,7 +144,9 @@ extension AdministeredNode {
                 }
                 all.lineages += lineages.map { ClaimsDocument.Lineage("\($0.lineage)", store: store, role: $0.role) }
             } catch {
-                guard error.code == .outsideStore else { throw AdminError(collecting: .engine(error)) }
+                guard error.code == .outsideStore || error.code == .outsideStoreFull else {
+                    throw AdminError(collecting: .engine(error))
+                }
                 all.problems.append(error.sentence)
             }
         }

@@ -31,7 +31,7 @@ extension WriteConditions {
         if isEmpty { return nil }
         let object = version?.head.isDeleteMarker == false ? version : nil
         if let ifRevision, ifRevision != object?.revision ?? 0 {
-            return EngineError(.preconditionFailed, "x-rustfs-if-revision").about(object)
+            return EngineError(.preconditionFailed, EngineError.revisionCondition).about(object)
         }
         return refusal(version.map { ($0.head, $0.position) })?.about(object)
     }

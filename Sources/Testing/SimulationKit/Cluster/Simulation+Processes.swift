@@ -72,7 +72,7 @@ extension Simulation {
         case .frozen, .superseded: break
         case .logFailed, .reopening:
             try crash(node, losing: .kill, reason: "\(reason)")
-        case .shutdown, .applyFailed, .installFailed, .diverged:
+        case .shutdown, .applyFailed, .outdated, .installFailed, .diverged:
             throw InvariantViolation(.noInternalError, "node \(node.id) stops: \(reason)")
         }
     }
