@@ -1,3 +1,4 @@
+package import MetadataState
 package import Raft
 
 /// What the driver does for a replica, in the order of the list. An `apply` overtakes no other on its way to the state machine;

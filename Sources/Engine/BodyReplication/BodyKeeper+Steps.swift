@@ -44,9 +44,8 @@ extension BodyKeeper {
             case .findReferences(let ids, _): return .lengths(try await lengths(of: ids))
             case .delete(let ids): lifetimes.release(ids)
             case .verify(let body):
-                var pacer = Pacer(bytesPerSecond: nil)
                 do throws(ObjectDataStoreError) {
-                    guard try await verify(body, &pacer) else { return .missing([body]) }
+                    guard try await verify(body, ByteRateLimiter(bytesPerSecond: nil)) else { return .missing([body]) }
                 } catch {
                     guard case .tooManyOpenFiles = error else { throw error }
                     try await clock.sleep(for: .milliseconds(100))
@@ -83,31 +82,8 @@ extension BodyKeeper {
     /// The next local bodies that the newest view refers to, in the order of their ids, and an entry that it shows. Lost ones are
     /// left out.
     func references(after last: BodyID?) async throws -> (bodies: [StoredBody], index: LogIndex) {
-        var (cursor, index) = (last, UInt64.max)
-        while true {
-            let (page, applied) = try await reading { [cursor] view -> ((bodies: [StoredBody], next: BodyID?), UInt64) in
-                let reader = MetadataReader(view.snapshot, tier: .all)
-                var page = try reader.localBodies(after: cursor, recordCountMax: Self.batchCount)
-                if try !reader.lostBodies(after: cursor, countMax: 1).isEmpty {
-                    try page.bodies.removeAll { try reader.isLost($0.id) }
-                }
-                return (page, view.applied.index)
-            }
-            (cursor, index) = (page.next, min(index, applied))
-            if !page.bodies.isEmpty || cursor == nil { return (page.bodies, LogIndex(index)) }
-            try Task.checkCancellation()
-        }
-    }
-
-    /// The newest referenced body with the same origin as this one.
-    func lastReference(from id: BodyID) async throws -> BodyID {
-        try await reading { view in
-            let end = KeySchema.body(BodyID(origin: id.origin, sequence: .max))
-            let cursor = try view.snapshot.makeCursor(in: KeySchema.bodies, from: KeySchema.body(id), to: end, tier: .all)
-            try cursor.seekToLast()
-            guard cursor.isValid else { return id }
-            return cursor.withKey { KeySchema.bodyID(in: $0) } ?? id
-        }
+        let page = try await scrubber.references.page(after: last)
+        return (page.bodies, LogIndex(page.index))
     }
 
     /// How long each body is by the newest view, or by a restore that some replica has not applied yet; nil unless it is local.

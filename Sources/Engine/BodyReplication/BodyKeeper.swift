@@ -22,7 +22,7 @@ package final class BodyKeeper: BodyFallback {
     let settings: BodyKeeperSettings
     let logger: Logger
     let counts = Mutex(BodyCounts())
-    let scrubProgress = Mutex<BodyKeeperStatus.Scrub?>(nil)
+    let scrubber: BodyScrub
     /// Is told what is missing or lost when that changes.
     let onReport: @Sendable (ReplicaEvent) -> Void
     /// Said once for each time that it is so.
@@ -50,15 +50,13 @@ package final class BodyKeeper: BodyFallback {
         logger = exchange.logger
         self.onReport = onReport
         self.commit = commit
+        scrubber = BodyScrub(exchange.store, BodyReferences(publication, threads: exchange.threads))
         exchange.follow(publication)
     }
 
     package var workers: [Worker] {
-        let scrubWorker = Worker("body-scrub", WorkerSchedule(every: .seconds(1))) { [self] _ in
-            await scrub()
-            return .finished
-        }
-        return [repairWorker, recoveryWorker, scrubWorker]
+        let scrub = settings.scrubPeriodMilliseconds.map { [scrubber.worker(for: self, period: .milliseconds($0))] }
+        return [repairWorker, recoveryWorker] + (scrub ?? [])
     }
 
     /// The workers' time, as the ledger takes it.
@@ -77,11 +75,15 @@ package final class BodyKeeper: BodyFallback {
         let (missingCount, missingByteCount, orphanCount) = ledger.withState {
             ($0.missingCount, $0.missingByteCount, $0.orphanCount)
         }
+        let scrub = scrubber.figures
+        var counts = counts.withLock { $0 }
+        counts.verifiedBytes = scrub.verifiedByteCount
+        counts.damagedBlocks += scrub.damagedBlockCount
         return BodyKeeperStatus(
             missingCount: missingCount, missingByteCount: missingByteCount, orphanCount: orphanCount,
             lostCount: lostCount.load(ordering: .relaxed),
             importedByteCount: exchange.importedByteCount.load(ordering: .relaxed),
-            counts: counts.withLock { $0 }, scrub: scrubProgress.withLock { $0 })
+            counts: counts, scrub: scrub.round)
     }
 
     // MARK: Reading what is not here
@@ -155,46 +157,6 @@ package final class BodyKeeper: BodyFallback {
             ledger.addDamaged(body, isUrgent: true)
         }
     }
-
-    // MARK: Verifying
-
-    /// Reads all of a body and repairs what is damaged, or has the body fetched anew. - Returns: false if it has no file.
-    /// - Throws: an error that says nothing about the body, such as `.tooManyOpenFiles`.
-    func verify(_ body: StoredBody, _ pacer: inout Pacer) async throws(ObjectDataStoreError) -> Bool {
-        var offset: UInt64 = 0
-        do throws(ObjectDataStoreError) {
-            let reader = try await store.openReader(body)
-            while offset < body.length {
-                if Task.isCancelled { return true }
-                do throws(ObjectDataStoreError) {
-                    let bytes = try await reader.read(at: offset, maxByteCount: BodyMessage.readByteCountMax)
-                    offset += UInt64(bytes.readableBytes)
-                    counts.withLock { $0.verifiedBytes += UInt64(bytes.readableBytes) }
-                    try? await pacer.spend(bytes.readableBytes)
-                } catch {
-                    guard case .damaged(_, let block?, _) = error else { throw error }
-                    counts.withLock { $0.damagedBlocks += 1 }
-                    logger.warning("a block is damaged", metadata: ["body": "\(body.id)", "error": "\(error)"])
-                    let start = block * UInt64(BodyFormat.blockByteCount)
-                    let count = Int(min(UInt64(BodyFormat.blockByteCount), body.length - start))
-                    guard let answer = try? await exchange.fetch(body.id, at: start, byteCount: count).bytes else {
-                        ledger.addDamaged(body, isUrgent: false)
-                        return true
-                    }
-                    await repair(body, block: block, from: answer)
-                    // Each damaged block is met once: those before it are well, and it is, or the whole body comes anew.
-                    offset = start + UInt64(count)
-                }
-            }
-        } catch {
-            switch error {
-            case .missing: return false
-            case .damaged, .failed: ledger.addDamaged(body, isUrgent: false)
-            case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: throw error
-            }
-        }
-        return true
-    }
 }
 
 /// What a keeper has done since its start.
@@ -210,16 +172,6 @@ package struct BodyCounts: Sendable {
 
 /// Which bodies a replica is missing, and which nothing refers to.
 package struct BodyKeeperStatus: Sendable {
-    package struct Scrub: Sendable {
-        package var verifiedByteCount: UInt64
-        /// Of the round.
-        package var totalByteCount: UInt64
-
-        init(_ position: ScrubPosition) {
-            (verifiedByteCount, totalByteCount) = (position.verifiedByteCount, position.totalByteCount)
-        }
-    }
-
     package var missingCount: Int
     package var missingByteCount: UInt64
     /// Files without a reference when the last pass looked.
@@ -230,7 +182,7 @@ package struct BodyKeeperStatus: Sendable {
     package var importedByteCount: UInt64 = 0
     package var counts: BodyCounts
     /// Nil before the first round.
-    package var scrub: Scrub?
+    package var scrub: BodyScrub.Round?
 }
 
 /// How a keeper behaves.
@@ -245,27 +197,4 @@ package struct BodyKeeperSettings: Sendable {
     package var scrubPeriodMilliseconds: UInt64? = 604_800_000
 
     package init() {}
-}
-
-/// Keeps work at a rate.
-struct Pacer {
-    let bytesPerSecond: UInt64?
-    private var spent: UInt64 = 0
-    private let begin = BootClock.now
-
-    init(bytesPerSecond: UInt64?) { self.bytesPerSecond = bytesPerSecond }
-
-    /// Returns when so many more bytes are within the rate. - Throws: `CancellationError`.
-    mutating func spend(_ byteCount: Int) async throws {
-        if let pause = pause(after: byteCount) { try await Task.sleep(for: pause) }
-    }
-
-    mutating func pause(after byteCount: Int) -> Duration? {
-        guard let bytesPerSecond, bytesPerSecond > 0 else { return nil }
-        spent += UInt64(byteCount)
-        let due = spent.multipliedFullWidth(by: 1000)
-        let dueMilliseconds = due.high >= bytesPerSecond ? .max : bytesPerSecond.dividingFullWidth(due).quotient
-        let elapsed = BootClock.now.milliseconds(since: begin)
-        return dueMilliseconds > elapsed ? .milliseconds(dueMilliseconds - elapsed) : nil
-    }
 }

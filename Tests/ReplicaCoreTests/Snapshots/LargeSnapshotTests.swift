@@ -1,3 +1,4 @@
+import MetadataState
 import Raft
 import ReplicaCore
 import ReplicaTestKit

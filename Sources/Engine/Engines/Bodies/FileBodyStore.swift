@@ -11,6 +11,7 @@ import Synchronization
 /// The body store of a single node: each body is one file.
 final class FileBodyStore: BodyStore {
     let lifetimes: BodyLifetimes
+    let damaged: DamagedBodies
     private let files: ObjectDataStore
     private let space: SpaceReserve
     private let readThreads: NIOThreadPool
@@ -18,13 +19,15 @@ final class FileBodyStore: BodyStore {
 
     /// Opens the files, and begins to sweep those that `store` does not name. Blocks.
     init(
-        _ configuration: LocalEngineConfiguration, store: RocksDBStore, space: SpaceReserve, readThreads: NIOThreadPool
+        _ configuration: LocalEngineConfiguration, store: RocksDBStore, publication: EnginePublication, space: SpaceReserve,
+        readThreads: NIOThreadPool
     ) throws(EngineError) {
         files = try ObjectDataStore.open(
             configuration.objectDataPath, configuration.fileSystem, node: configuration.nodeID,
             threadCount: configuration.bodyThreadCount, configuration.logger)
         files.keepFiles { (try? MetadataReader(store.makeSnapshot(), tier: .all).needsFile(of: $0)) ?? true }
         lifetimes = BodyLifetimes { [files] released in Task { await files.delete(released) } }
+        damaged = DamagedBodies(files, BodyReferences(publication, threads: readThreads), logger: configuration.logger)
         sweep = Self.startSweep(files, store.makeSnapshot(), configuration.logger)
         (self.space, self.readThreads) = (space, readThreads)
     }
@@ -42,7 +45,9 @@ final class FileBodyStore: BodyStore {
         } catch { throw EngineError(error) }
     }
 
-    func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader { FileBodyReader(files, fallback: nil, for: purpose) }
+    func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader {
+        FileBodyReader(files, fallback: damaged, for: purpose)
+    }
 
     func discard(_ ids: [BodyID]) async { await files.delete(ids) }
 

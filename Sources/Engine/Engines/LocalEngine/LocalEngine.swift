@@ -17,6 +17,7 @@ import Synchronization
 package final class LocalEngine: CoordinatedEngine {
     package let store: RocksDBStore
     package let outside: BodyRouter
+    package let integrity: LocalIntegrity
     package let publication: EnginePublication
     package let deadlines: DeadlineClock
     package let readThreads: NIOThreadPool
@@ -44,8 +45,9 @@ package final class LocalEngine: CoordinatedEngine {
             let space = SpaceReserve(reservedByteCount: configuration.reservedByteCount) {
                 try? fileSystem.availableByteCount(at: path)
             }
-            files = try FileBodyStore(configuration, store: store, space: space, readThreads: readThreads)
             publication = EnginePublication(view)
+            files = try FileBodyStore(
+                configuration, store: store, publication: publication, space: space, readThreads: readThreads)
             deadlines = DeadlineClock(publication, clock: configuration.clock())
             writer = GroupWriter(
                 store, machine, publication: publication, lifetimes: files.lifetimes, space: space, configuration)
@@ -59,6 +61,7 @@ package final class LocalEngine: CoordinatedEngine {
         readThreads.start()
         workers = WorkerRunner(clock: configuration.workerClock, logger: logger)
         self.store = store
+        integrity = LocalIntegrity(store, files.damaged, configuration)
         keyValuePath = path
         clock = configuration.clock
         afterClosing = configuration.afterClosing
@@ -147,6 +150,7 @@ package final class LocalEngine: CoordinatedEngine {
         await outside.close()
         await gates.close()
         await writer.close()
+        await integrity.close()
         publication.close()
         await files.close()
         // Reads that have begun hold their view; a store on disk keeps its lock until they end.

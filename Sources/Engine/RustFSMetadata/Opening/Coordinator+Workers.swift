@@ -6,6 +6,8 @@ extension Coordinator {
         let workers = [
             leases.makeWorker(), lifecycle.worker(on: engine), ChangeRetention(configuration).worker(on: engine), mover.worker,
         ]
-        return engine.workers.start(workers + MetadataUpkeep(engine).workers + collector.workers + scrub.workers)
+        // An offline command opens a single node too, and must not scrub it.
+        let checks = (engine as? LocalEngine)?.integrity.workers ?? []
+        return engine.workers.start(workers + checks + MetadataUpkeep(engine).workers + collector.workers + scrub.workers)
     }
 }

@@ -1,0 +1,74 @@
+import BodyIdentity
+import Logging
+import MetadataState
+import NIOCore
+import ObjectDataStore
+import Synchronization
+
+/// The bodies that a single node's scrub and reads have found missing or damaged. There is no second copy, and the other blocks
+/// may still be of use, so their files are never changed, moved or deleted.
+final class DamagedBodies: ScrubTarget, BodyFallback {
+    /// Each status looks them all up. Further ones are logged, and wait for the next round.
+    private static let countMax = 10_000
+
+    let scrubber: BodyScrub
+    private let files: ObjectDataStore
+    private let logger: Logger
+    private let found = Mutex<[BodyID: StoredBody]>([:])
+
+    init(_ files: ObjectDataStore, _ references: BodyReferences, logger: Logger) {
+        (self.files, self.logger, scrubber) = (files, logger, BodyScrub(files, references))
+    }
+
+    var keepsFiles: Bool { true }
+
+    /// Those that an object or an upload still needs.
+    func current() async -> [StoredBody] {
+        let ids = found.withLock { Array($0.keys) }
+        if ids.isEmpty { return [] }
+        let unneeded = (try? await scrubber.references.unneeded(among: ids)) ?? []
+        return found.withLock { found in
+            for id in unneeded { found[id] = nil }
+            return Array(found.values)
+        }
+    }
+
+    func scrub(_ body: StoredBody, _ limiter: ByteRateLimiter) async throws {
+        var cause: String?
+        let finding = try await scrubber.verify(body, limiter) { _, error in
+            cause = "\(error)"
+            return false
+        }
+        try Task.checkCancellation()
+        guard finding == .sound else { return try await add(body, cause ?? "its file is \(finding)") }
+        found.withLock { $0[body.id] = nil }
+    }
+
+    /// Findings are not stored. Instead, the next start continues at the first of them, and so reports damage again at once.
+    func save(_ position: ScrubPosition) async {
+        guard let first = await current().map(\.id).min() else { return await files.saveScrubPosition(position) }
+        var before = ScrubPosition()
+        before.last = BodyID(origin: first.sequence == 0 ? first.origin &- 1 : first.origin, sequence: first.sequence &- 1)
+        await files.saveScrubPosition(before)
+    }
+
+    func read(
+        _ body: StoredBody, at offset: UInt64, maxByteCount: Int, after error: ObjectDataStoreError
+    ) async throws(EngineError) -> ByteBuffer {
+        if BodyStoreError(error).isLoss { try? await add(body, "\(error)") }
+        throw EngineError(error)
+    }
+
+    private func add(_ body: StoredBody, _ cause: String) async throws {
+        // The caller's reference may be hours old. A file is deleted only after the view that releases it is published.
+        guard found.withLock({ $0[body.id] == nil }), try await scrubber.references.unneeded(among: [body.id]).isEmpty else {
+            return
+        }
+        logger.error("A body is damaged, and there is no other copy", metadata: ["body": "\(body.id)", "error": "\(cause)"])
+        let isFirst = found.withLock { found in
+            if found.count < Self.countMax { found[body.id] = body }
+            return found.count == 1
+        }
+        if isFirst { await save(ScrubPosition()) }
+    }
+}

@@ -1,0 +1,180 @@
+import BodyIdentity
+import FileAccess
+import KeyValueStore
+import Logging
+package import MetadataState
+import NIOPosix
+import Synchronization
+
+/// Checks the store and the bodies of a single node. It only reports: the node keeps serving whatever it can still read.
+package final class LocalIntegrity: Sendable {
+    package struct Status: Sendable {
+        /// It stays until the engine is opened again.
+        package var storeDamage: String?
+        package var isCheckingStore: Bool
+        /// Nil until a check of the store has reached a verdict.
+        package var sinceStoreCheck: Duration?
+        /// Of the bodies that are missing or damaged.
+        package var damagedBodyCount: Int
+        package var damagedByteCount: UInt64
+        package var scrub: BodyScrub.Figures
+    }
+
+    package enum Verdict: Sendable {
+        case sound, damaged
+        /// The time ran out.
+        case unfinished
+        /// The check has failed for a reason that says nothing about the data. The log has it.
+        case unknown
+    }
+
+    private struct State {
+        var damage: String?
+        var checkedAt: ContinuousClock.Instant?
+        var isChecking = false
+        /// Checks that an operator waits for. A paced one gives way to them.
+        var urgentCount = 0
+        var isClosed = false
+    }
+
+    private final class Cancellation: Sendable { let isRequested = Atomic(false) }
+
+    /// The default `scrub_period` of a cluster.
+    package static let period = Duration.seconds(7 * 86_400)
+
+    private let store: RocksDBStore
+    private let bodies: DamagedBodies
+    private let configuration: LocalEngineConfiguration
+    private let thread = NIOThreadPool(numberOfThreads: 1)
+    private let state = Mutex(State())
+
+    init(_ store: RocksDBStore, _ bodies: DamagedBodies, _ configuration: LocalEngineConfiguration) {
+        (self.store, self.bodies, self.configuration) = (store, bodies, configuration)
+        thread.start()
+    }
+
+    package var workers: [Worker] {
+        let schedule = WorkerSchedule(every: Self.period, retry: Duration.seconds(10)...Duration.seconds(600))
+        let storeCheck = Worker("store-check", schedule) { [self] context in
+            switch await checkStore(for: context) {
+            case .sound?, .damaged?: return .idle
+            case .failed(let reason)?: throw EngineError(.ioError, reason)
+            case nil: return .wait(.seconds(60))
+            }
+        }
+        return [storeCheck, bodies.scrubber.worker(for: bodies, period: Self.period)]
+    }
+
+    package func status() async -> Status {
+        let (damaged, state) = (await bodies.current(), state.withLock { $0 })
+        return Status(
+            storeDamage: state.damage, isCheckingStore: state.isChecking,
+            sinceStoreCheck: state.checkedAt?.duration(to: configuration.workerClock.now), damagedBodyCount: damaged.count,
+            damagedByteCount: damaged.reduce(0) { $0 + $1.length }, scrub: bodies.scrubber.figures)
+    }
+
+    /// Reads all records and all bodies at full speed. Damage that is known when the time runs out is still reported.
+    package func verify(within limit: Duration) async -> (records: Verdict, bodies: Verdict) {
+        let work = Task {
+            async let records = verifyStore()
+            return await (bodies: verifyBodies(), records: records)
+        }
+        let timer = Task {
+            try await configuration.workerClock.sleep(for: limit)
+            work.cancel()
+        }
+        defer { timer.cancel() }
+        let found = await withTaskCancellationHandler {
+            await work.value
+        } onCancel: {
+            work.cancel()
+        }
+        let known = await status()
+        return (known.storeDamage == nil ? found.records : .damaged, known.damagedBodyCount == 0 ? found.bodies : .damaged)
+    }
+
+    /// The versions and parts that need the damaged bodies.
+    package func damagedObjects(countMax: Int) async throws -> [LostObject] {
+        let ids = Set(await bodies.current().map(\.id).sorted().prefix(countMax))
+        return try await bodies.scrubber.references.read { view in
+            Array(try MetadataReader(view.snapshot, tier: .all).objects(needing: ids).prefix(countMax))
+        }
+    }
+
+    /// Returns when no check uses the store any more.
+    func close() async {
+        state.withLock { $0.isClosed = true }
+        try? await thread.shutdownGracefully()
+    }
+
+    private func verifyBodies() async -> Verdict {
+        let unlimited = ByteRateLimiter(bytesPerSecond: nil)
+        do {
+            // These come first, so that even a short verification notices files that were put back.
+            let known = Set(await bodies.current())
+            for body in known { try await bodies.scrub(body, unlimited) }
+            try await bodies.scrubber.references.pass(after: nil) {
+                if !known.contains($0) { try await bodies.scrub($0, unlimited) }
+            }
+            return .sound
+        } catch { return error is CancellationError ? .unfinished : failed("\(error)") }
+    }
+
+    private func verifyStore() async -> Verdict {
+        state.withLock { $0.urgentCount += 1 }
+        defer { state.withLock { $0.urgentCount -= 1 } }
+        switch await checkStore(for: nil) {
+        case .sound?: return .sound
+        case .damaged?: return .damaged
+        case .failed(let reason)?: return failed(reason)
+        case nil: return .unfinished
+        }
+    }
+
+    private func failed(_ reason: String) -> Verdict {
+        configuration.logger.warning("A deep verification could not be completed", metadata: ["error": "\(reason)"])
+        return .unknown
+    }
+
+    /// - Parameter worker: nil for a check that an operator waits for.
+    /// - Returns: nil if the check was ended early.
+    private func checkStore(for worker: WorkerContext?) async -> StoreCheck.Outcome? {
+        let cancellation = Cancellation()
+        let isWanted: @Sendable () -> Bool = { [self] in
+            worker?.advance()
+            return !cancellation.isRequested.load(ordering: .relaxed)
+                && state.withLock { !$0.isClosed && (worker == nil || $0.urgentCount == 0) }
+        }
+        return await withTaskCancellationHandler {
+            // A check in the thread's queue could not be cancelled, so it waits for its turn here.
+            while isWanted() {
+                if state.withLock({ exchange(&$0.isChecking, with: true) }) {
+                    try? await Task.sleep(for: .milliseconds(20))
+                    continue
+                }
+                defer { state.withLock { $0.isChecking = false } }
+                return await thread.runBlocking { [self] in readStore(isPaced: worker != nil, isWanted) }.flatMap { $0 }
+            }
+            return nil
+        } onCancel: {
+            cancellation.isRequested.store(true, ordering: .relaxed)
+        }
+    }
+
+    private func readStore(isPaced: Bool, _ isWanted: @escaping () -> Bool) -> StoreCheck.Outcome? {
+        let (path, fileSystem) = (configuration.keyValuePath, configuration.fileSystem)
+        let check = StoreCheck(number: 0, isPaced: isPaced, isOfFreshStore: isPaced && state.withLock { $0.checkedAt == nil })
+        // A checkpoint flushes the store, and a flush that fills the disk would stop all writes.
+        let hasRoom = ((try? fileSystem.availableByteCount(at: path)) ?? .max) >= configuration.reservedByteCount
+        let outcome = hasRoom ? check.run(on: { store }, in: path, fileSystem, isWanted: isWanted) : check.read(store, isWanted)
+        if case .failed = outcome { return isWanted() ? outcome : nil }
+        if case .damaged(let finding) = outcome {
+            let consequence = "there is no other copy, so this node keeps serving: restore a backup"
+            configuration.logger.critical(
+                "The store is damaged", metadata: ["finding": "\(finding)", "consequence": "\(consequence)"])
+            state.withLock { $0.damage = finding }
+        }
+        state.withLock { $0.checkedAt = configuration.workerClock.now }
+        return outcome
+    }
+}
