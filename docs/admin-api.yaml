@@ -113,7 +113,8 @@ paths:
       summary: Compare the state of all members at one log index
       description: |
         The leader appends an empty entry, and every member reports the digest of its state at that entry. With `deep`, every
-        member also reads all of its records and recomputes the digest, so set a timeout that is long enough.
+        member also reads all of its records and recomputes the digest, so set a timeout that is long enough. A single node
+        reports the damage that it knows of, and with `deep` first reads all of its records and body files.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:
         required: true
@@ -1468,13 +1469,15 @@ components:
       required: [index, verdict, nodes]
       additionalProperties: false
       properties:
-        index: { type: integer, minimum: 1 }
+        index: { type: integer, minimum: 0 }
+        single_node: { type: boolean, description: Present only on a single node. }
+        damaged_objects: { type: array, items: { $ref: "#/components/schemas/LostObject" }, description: "On a single node, up to 500 versions and parts whose bodies are damaged or missing." }
         verdict:
           type: string
           enum: [equal, incomplete, different]
           description: >-
             `incomplete` means that the reported digests agree, but some members have not reported a digest or finished their
-            check. `different` means that the digests differ or a store is damaged.
+            check. `different` means that the digests differ or that a store or a body is damaged.
         nodes:
           type: array
           items:
@@ -1485,12 +1488,13 @@ components:
               id: { $ref: "#/components/schemas/NodeID" }
               digest: { type: string, minLength: 32, maxLength: 32 }
               agrees: { type: boolean, description: Whether this digest matches the majority's. Absent if no digest has a majority. }
+              bodies: { type: string, enum: [sound, damaged, checking, unknown], description: "Like `records`, for the body files of a single node." }
               records:
                 type: string
                 enum: [sound, damaged, checking, unknown]
                 description: >-
                   Present only with `deep`. `checking` means that the timeout expired before the check finished. `unknown` means
-                  that the member is not responding.
+                  that the member is not responding, or that the check failed. A single node reports known damage without `deep`, too.
     Status:
       type: object
       required: [node_id, state, term, commit_index, applied_index, last_index, version, supported_version, digest, nodes, bodies]
@@ -1520,6 +1524,7 @@ components:
         rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
+        single_node: { type: boolean, description: "Present only on a single node. It has id 1 and no `nodes`, and `bodies.missing` counts its damaged or missing bodies." }
         program_version: { type: string, description: The version and commit of the responding node. }
         cluster_id: { type: string }
         node_id: { $ref: "#/components/schemas/NodeID" }

@@ -528,11 +528,13 @@ def test_a_verification_tells_who_did_not_answer(own_cluster):
     assert [member["id"] for member in run.document["nodes"] if "digest" not in member] == [dead.number]
 
 
-def test_a_single_node_has_nothing_to_administer(own_server):
+def test_a_single_node_has_a_status_but_no_members(own_server):
     own_server.start()
-    for command in ("status", "lag", "verify"):
+    for command, text in (("status", "Single node: ready"), ("verify", "no damage is known")):
         run = rustfs_admin("metadata", command, "--endpoint", own_server.admin_url)
-        assert run.code == 1 and "is not part of a cluster" in run.err, run
+        assert run.code == 0 and text in run.out, run
+    run = rustfs_admin("metadata", "lag", "--endpoint", own_server.admin_url)
+    assert run.code == 1 and "is not part of a cluster" in run.err, run
 
 
 def test_a_person_is_asked_and_sees_how_far_it_is(own_cluster):

@@ -392,6 +392,16 @@ def test_a_single_node_tells_of_its_full_disk(console, own_server):
     console.sees("This node is not part of a cluster")
 
 
+def test_a_single_node_tells_of_a_missing_body(console, own_server):
+    s3 = make_client(own_server.start())
+    s3.create_bucket(Bucket="kept")
+    s3.put_object(Bucket="kept", Key="large", Body=bytes(200_000))
+    own_server.body_files()[0].unlink()
+    requests.post(f"{own_server.admin_url}/metadata/verify", json={"deep": True}, timeout=90).raise_for_status()
+    console.sign_in(own_server)
+    console.sees("1 large body is damaged or missing")
+
+
 def test_a_single_node_without_the_master_key_is_not_well(console, own_server):
     write_configuration(own_server.configuration, "storage:\n  reserved_bytes: 1048576\n")
     iam = make_client(own_server.start(), service="iam")

@@ -2,6 +2,23 @@
 rule_files: [rules.yaml]
 evaluation_interval: 10s
 tests:
+  - name: a single node finds damaged bodies, and their objects are replaced
+    interval: 1m
+    input_series:
+      - {series: 'rustfs_metadata_single_node_damage{job="rustfs-metadata", instance="a", part="bodies"}', values: '0 2 0'}
+      - {series: 'rustfs_metadata_single_node_damage{job="rustfs-metadata", instance="a", part="store"}', values: '0 0 0'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MetadataSingleNodeDamaged
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, part: bodies, severity: critical}
+            exp_annotations:
+              summary: Node a has found damage in its bodies
+              description: >-
+                A single node has no other copy. `rustfs-admin metadata verify --deep` shows what is affected.
+                See docs/operations/damaged-store.md#a-single-node
+      - {eval_time: 2m, alertname: MetadataSingleNodeDamaged}
+
   - name: one node of three knows no leader for long, which concerns that node alone
     interval: 10s
     input_series:

@@ -127,6 +127,16 @@ groups:
             The log shows the cause.
             See docs/operations/stop-and-restart.md#when-storage-fails
 
+      - alert: MetadataSingleNodeDamaged
+        expr: rustfs_metadata_single_node_damage{job="rustfs-metadata"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} has found damage in its {{ $labels.part }}"
+          description: >-
+            A single node has no other copy. `rustfs-admin metadata verify --deep` shows what is affected.
+            See docs/operations/damaged-store.md#a-single-node
+
       - alert: MetadataBodiesMissing
         expr: >-
           rustfs_metadata_bodies_missing{job="rustfs-metadata"} > 0

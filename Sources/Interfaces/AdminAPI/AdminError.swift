@@ -24,7 +24,7 @@ package struct AdminError: Error {
     package static func malformed(_ message: String) -> AdminError { AdminError(.badRequest, "MalformedRequest", message) }
 
     static let notInCluster = AdminError(
-        .notFound, "NotFound", "This node is not part of a cluster (engine_type: local). See /health/ready for its state.")
+        .notFound, "NotFound", "This node is not part of a cluster (engine_type: local). See /metadata/status for its state.")
 }
 
 extension AdminError {

@@ -97,9 +97,9 @@ package struct AdminService: HTTPRequestHandler {
             let ask = reads.isEmpty ? readiness : eventualReadiness
             return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
-            guard let cluster else { return error(AdminError.notInCluster, request) }
             let summary = await node?.summary()
-            var status = await cluster.clusterStatus()
+            let own = if let cluster { Optional(await cluster.clusterStatus()) } else { await node?.single?.statusDocument() }
+            guard var status = own else { return error(AdminError.notInCluster, request) }
             (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
             (status.coordination, status.outside) = (summary?.coordination, summary?.outside)
             (status.accountsNearLimit, status.waitingForMemory) = (summary?.accountsNearLimit, summary?.waitingForMemory)
@@ -125,6 +125,7 @@ package struct AdminService: HTTPRequestHandler {
     package func nodeState() async -> NodeStateDocument {
         var state = NodeStateDocument(version: version)
         state.notReady = await readiness().obstacle
+        state.single = await node?.single?.statusDocument()
         state.cluster = await cluster?.clusterStatus()
         (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
         return state

@@ -42,6 +42,8 @@ package struct AdministeredNode: Sendable {
 
     var engine: any CoordinatedEngine { coordinator.engine }
     var administrator: Administrator { Administrator(coordinator) }
+    /// Nil in a cluster.
+    var single: LocalEngine? { engine as? LocalEngine }
     /// Nil on a single node.
     var replicated: ReplicatedEngine? { engine as? ReplicatedEngine }
 

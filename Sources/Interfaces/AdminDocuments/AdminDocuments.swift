@@ -35,8 +35,10 @@ package struct VerificationDocument: Codable, Sendable, Equatable {
         package var digest: String?
         /// Whether it is the digest of most members.
         package var agrees: Bool?
-        /// Only in a deep verification.
+        /// Only in a deep verification, or if a single node knows of damage.
         package var records: Records?
+        /// Of the body files, and only on a single node.
+        package var bodies: Records?
 
         package init(id: UInt64, digest: String?, agrees: Bool?) {
             self.id = id
@@ -65,6 +67,9 @@ package struct VerificationDocument: Codable, Sendable, Equatable {
 
     package var index: UInt64
     package var verdict: Verdict
+    /// Both are nil in a cluster.
+    package var singleNode: Bool?
+    package var damagedObjects: [LostObjectDocument]?
     package var nodes: [Node]
 
     package init(index: UInt64, verdict: Verdict, nodes: [Node]) {
@@ -133,6 +138,8 @@ package struct NodeStateDocument: Encodable, Sendable {
     /// Why it serves no requests; nil: it does.
     package var notReady: String?
     package var cluster: ClusterStatusDocument?
+    /// In place of `cluster` on a single node.
+    package var single: ClusterStatusDocument?
     package var snapshot: SnapshotExportDocument?
     package var restore: RestoreDocument?
 

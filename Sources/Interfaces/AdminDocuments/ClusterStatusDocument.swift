@@ -162,6 +162,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         }
     }
 
+    /// True on a single node, which has no members, and nil in a cluster.
+    package var singleNode: Bool?
     package var clusterId: String?
     package var nodeId: UInt64
     package var state: String

@@ -10,6 +10,7 @@ extension PrometheusMetricsFactory {
     /// Exports the engine's state and the counters of the buckets of these owners (canonical ids).
     func registerEngine(_ engine: some ServedEngine, owners: [String]) {
         for (name, help) in Self.engineHelp { describe(name, help) }
+        registerCollector { IntegrityMetrics.singleNode(await (engine as? LocalEngine)?.integrity.status()) }
         registerCollector { engine.storeFigures.map(\.sample) }
         registerCollector {
             [

@@ -104,19 +104,13 @@ extension PrometheusMetricsFactory {
     }
 
     private static func samples(of store: StoreStatus) -> [MetricSample] {
-        let age = store.millisecondsSinceCheck.map { milliseconds in
-            MetricSample.gauge(
-                "store_check_age_seconds", "Time since all records of the store were last checked.", Double(milliseconds) / 1000
-            )
-        }
-        return [
-            .gauge("store_checking", "1 while the records of the store are being checked.", store.isChecking ? 1 : 0),
-            .counter("store_rebuilds", "Number of times that a snapshot replaced a damaged store.", store.rebuildCount),
-        ] + (age.map { [$0] } ?? [])
+        IntegrityMetrics.storeCheck(isRunning: store.isChecking, millisecondsAgo: store.millisecondsSinceCheck) + [
+            .counter("store_rebuilds", "Number of times that a snapshot replaced a damaged store.", store.rebuildCount)
+        ]
     }
 
     private static func samples(of bodies: BodyKeeperStatus) -> [MetricSample] {
-        var samples: [MetricSample] = [
+        let samples: [MetricSample] = [
             .gauge("bodies_missing", "Object bodies that are missing on this node.", bodies.missingCount),
             .gauge("bodies_missing_bytes", "Total size of the missing bodies in bytes.", bodies.missingByteCount),
             .gauge("bodies_unnamed", "Orphaned body files found by the last pass.", bodies.orphanCount),
@@ -125,20 +119,14 @@ extension PrometheusMetricsFactory {
                 bodies.counts.repairedBodies),
             .counter("bodies_repaired_bytes", "Total size of the repaired bodies in bytes.", bodies.counts.repairedBytes),
             .counter("bodies_imported_bytes", "Bytes of bodies received from other sites.", bodies.importedByteCount),
-            .counter("bodies_damaged_blocks", "Blocks found damaged.", bodies.counts.damagedBlocks),
             .counter("bodies_repaired_blocks", "Blocks rewritten from a peer's copy.", bodies.counts.repairedBlocks),
-            .counter("bodies_verified_bytes", "Bytes that the scrub has verified.", bodies.counts.verifiedBytes),
             .counter("bodies_remote_reads", "Reads served from a peer's copy.", bodies.counts.remoteReads),
             .counter(
                 "bodies_abandoned", "Bodies deleted because nothing ever referred to them.", bodies.counts.abandonedBodies),
         ]
-        if let scrub = bodies.scrub {
-            samples.append(
-                .gauge(
-                    "bodies_scrub_ratio", "Completed fraction of the current scrub round.",
-                    scrub.totalByteCount == 0 ? 1 : Double(scrub.verifiedByteCount) / Double(scrub.totalByteCount)))
-        }
         return samples
+            + IntegrityMetrics.scrub(
+                bodies.scrub, verifiedByteCount: bodies.counts.verifiedBytes, damagedBlockCount: bodies.counts.damagedBlocks)
     }
 
     /// What replication itself records, by swift-metrics, which knows no help texts.

@@ -13,7 +13,7 @@ package final class LocalIntegrity: Sendable {
         package var storeDamage: String?
         package var isCheckingStore: Bool
         /// Nil until a check of the store has reached a verdict.
-        package var sinceStoreCheck: Duration?
+        package var millisecondsSinceStoreCheck: UInt64?
         /// Of the bodies that are missing or damaged.
         package var damagedBodyCount: Int
         package var damagedByteCount: UInt64
@@ -67,9 +67,10 @@ package final class LocalIntegrity: Sendable {
 
     package func status() async -> Status {
         let (damaged, state) = (await bodies.current(), state.withLock { $0 })
+        let age = state.checkedAt?.duration(to: configuration.workerClock.now)
         return Status(
             storeDamage: state.damage, isCheckingStore: state.isChecking,
-            sinceStoreCheck: state.checkedAt?.duration(to: configuration.workerClock.now), damagedBodyCount: damaged.count,
+            millisecondsSinceStoreCheck: age.map { UInt64($0 / .milliseconds(1)) }, damagedBodyCount: damaged.count,
             damagedByteCount: damaged.reduce(0) { $0 + $1.length }, scrub: bodies.scrubber.figures)
     }
 

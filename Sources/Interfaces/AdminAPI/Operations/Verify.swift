@@ -5,10 +5,14 @@ import Raft
 import ReplicaCore
 
 extension AdminRoute {
-    /// It puts an entry into the log.
+    /// In a cluster, it puts an entry into the log.
     static let verify = AdminRoute(.POST, "/metadata/verify", action: OperatorCommand.Action.verify.rawValue, hasBody: true) {
         call throws(AdminError) in
         let isDeep = try RequestFields(call.body, known: ["deep"]).flag("deep") ?? false
+        if let single = call.nodeIfAny?.single {
+            return AdminJSON.encode(
+                await single.verification(isDeep: isDeep, timeoutMilliseconds: try call.timeoutMilliseconds()))
+        }
         let began = ContinuousClock.now
         guard case .verified(let comparison) = try await call.outcome(of: .verify) else {
             throw AdminError(.internalServerError, "InternalError", "The verification returned an unexpected result.")

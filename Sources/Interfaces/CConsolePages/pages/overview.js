@@ -46,7 +46,7 @@ function allIsWell(status) {
   return note("good", `All is well. ${spare ? `The cluster keeps running if ${counted(spare, "node fails", "nodes fail")}.` : "To tolerate a failure, a cluster needs three voting nodes."}`);
 }
 
-function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
+function* problems({node: {cluster: status, single, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
   const guide = page => h("small", `See docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.superseding_epoch) {
@@ -93,6 +93,12 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   if (status?.rival_clusters) {
     yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("sites"));
   }
+  if (single?.store.damage) {
+    yield note("bad", "This node's store is damaged", h("p", `Finding: ${single.store.damage}. There is no other copy, so restore a backup.`), guide("damaged-store"));
+  }
+  if (single?.bodies.missing) {
+    yield note("bad", `${counted(single.bodies.missing, "large body is", "large bodies are")} damaged or missing`, h("p", "There is no other copy. List the objects, then upload them again or delete them."), code("rustfs-admin metadata verify"), guide("damaged-store"));
+  }
   if (bodies_held) {
     yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("lose-a-disk"));
   }
@@ -114,10 +120,10 @@ function* problems({node: {cluster: status, not_ready}, disk_free_bytes, reserve
   }
 }
 
-function nodes({node: {cluster: status, not_ready}, disk_free_bytes, master_key_missing}) {
+function nodes({node: {cluster: status, single, not_ready}, disk_free_bytes, master_key_missing}) {
   const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
   const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
-  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing || single?.store.damage || single?.bodies.missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${roleOf(node)}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
     status.leader_id && node.lag_ms !== undefined && ["Lag", seconds(node.lag_ms)],

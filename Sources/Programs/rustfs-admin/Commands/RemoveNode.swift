@@ -21,8 +21,7 @@ struct RemoveNode: AdminCommand {
     var yes = false
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        if force {
-            let status = try await client.status(seconds: seconds()).document
+        if force, case let status = try await client.status(seconds: seconds()).document, status.singleNode != true {
             Console.warn("Without node \(id.rawValue):")
             for line in RemovalRisk(removing: id.rawValue, from: status).warnings { Console.warn("  \(line)") }
         }

@@ -2,7 +2,7 @@ import AdminDocuments
 import ArgumentParser
 
 struct Status: AdminCommand {
-    static let configuration = CommandConfiguration(abstract: "Show the cluster as a node sees it.")
+    static let configuration = CommandConfiguration(abstract: "Show the cluster as a node sees it, or a single node.")
 
     @OptionGroup var connection: ConnectionOptions
 
@@ -12,6 +12,27 @@ struct Status: AdminCommand {
     }
 
     static func lines(_ status: ClusterStatusDocument) -> [String] {
+        (status.singleNode == true ? singleNodeLines(status) : clusterLines(status)) + commonLines(status)
+    }
+
+    private static func singleNodeLines(_ status: ClusterStatusDocument) -> [String] {
+        let (bodies, reason) = (status.bodies, status.reason.map { " (\($0))" } ?? "")
+        let check = status.store?.checkedMsAgo.map { "sound, checked \($0 / 60_000) min ago" } ?? "not checked yet"
+        let round = bodies.scrub.map { "\(Amount.bytes($0.verifiedBytes)) of \(Amount.bytes($0.totalBytes)) in this round" }
+        var lines = [
+            "Single node: \(status.state)\(reason), applied \(status.appliedIndex), runs \(Amount.orUnknown(status.programVersion))",
+            "",
+            "Store: \(status.store?.damage.map { "DAMAGED (\($0))" } ?? check)",
+            "Large objects: \(bodies.missing) damaged or missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned",
+            "Scrub: \(round ?? "not started")",
+        ]
+        if bodies.missing > 0 || status.store?.damage != nil {
+            lines += ["", "Run `rustfs-admin metadata verify --deep`, and see docs/operations/damaged-store.md#a-single-node"]
+        }
+        return lines
+    }
+
+    private static func clusterLines(_ status: ClusterStatusDocument) -> [String] {
         var lines = [
             "Cluster \(Amount.orUnknown(status.clusterId)): leader \(status.leaderId.map { "node \($0)" } ?? "none"), term \(status.term), version \(status.version)",
             "Node \(status.nodeId) answers: \(status.isDraining ? "draining" : status.state)\(status.reason.map { " (\($0))" } ?? ""), applied \(status.appliedIndex) of \(status.commitIndex) committed",
@@ -59,6 +80,11 @@ struct Status: AdminCommand {
         ]
         if let lost = bodies.lost, lost > 0 { lines.append("Large bodies lost in a promotion: \(lost)") }
         if let autopilot = status.autopilot { lines += [""] + autopilot.summary }
+        return lines
+    }
+
+    private static func commonLines(_ status: ClusterStatusDocument) -> [String] {
+        var lines: [String] = []
         if let outside = status.outside { lines += [""] + outside.lines }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines

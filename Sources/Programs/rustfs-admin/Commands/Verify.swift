@@ -5,9 +5,12 @@ import NIOHTTP1
 struct Verify: AdminCommand {
     static let configuration = CommandConfiguration(
         abstract: "Compare the states of all members at the same log index.",
-        discussion: "The exit code is 1 if the states differ or a store is damaged, and 2 if a member did not respond.")
+        discussion: "The exit code is 1 if the states differ or data is damaged, and 2 if a member did not respond.")
 
-    @Flag(help: "Also make every member read all its records and recompute its digest. A damaged member rebuilds itself.")
+    @Flag(
+        help:
+            "Also make every member read all its records and recompute its digest. A damaged member rebuilds itself. A single node also reads all its large bodies."
+    )
     var deep = false
 
     @OptionGroup var connection: ConnectionOptions
@@ -18,12 +21,30 @@ struct Verify: AdminCommand {
         let bytes = try await client.ask(
             .POST, "/metadata/verify?timeout_ms=\(seconds * 1000)", body: Array(body.utf8), seconds: seconds)
         let document = try AdminClient.decode(VerificationDocument.self, bytes)
-        connection.output.show(json: bytes, lines: lines(document))
+        connection.output.show(json: bytes, lines: document.singleNode == true ? singleNodeLines(document) : lines(document))
         switch document.verdict {
         case .equal: break
         case .incomplete: throw .verdict(.unknownOutcome)
         case .different: throw .verdict(.refused)
         }
+    }
+
+    private func singleNodeLines(_ document: VerificationDocument) -> [String] {
+        let sentence =
+            switch document.verdict {
+            case .equal: deep ? "all records and bodies are intact" : "no damage is known; use --deep to read everything"
+            case .incomplete: "the check did not finish; raise --timeout, or see the node's log"
+            case .different: "DATA IS DAMAGED, and there is no other copy. See docs/operations/damaged-store.md#a-single-node"
+            }
+        var table = TextTable([("DIGEST", .left), ("RECORDS", .left), ("BODIES", .left)])
+        for node in document.nodes {
+            table.add([node.digest, node.records?.rawValue, node.bodies?.rawValue].map { Amount.orUnknown($0) })
+        }
+        var lines = ["At index \(document.index): \(sentence)", ""] + table.lines
+        if let objects = document.damagedObjects {
+            lines += ["", "Damaged objects (up to \(LostObjectDocument.pageCountMax)):"] + objects.map(\.line)
+        }
+        return lines
     }
 
     private func lines(_ document: VerificationDocument) -> [String] {
