@@ -48,16 +48,19 @@ let package = Package(
         .systemLibrary(name: "CRocksDB", path: "Sources/Storage/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
         module("Sources/Storage/CRocksDBLogger", ["CChecksum"]),
         module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBLogger"]),
+        module("Sources/Storage/Maintenance", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState"]),
         module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
         module(
             "Sources/Storage/ObjectDataStore", ["BodyIdentity", "Checksum", "FileAccess", "Logging", "NIOCore", "NIOPosix"]),
 
+        module("Sources/Consensus/BodyCore", ["BodyIdentity", "MetadataState", "Raft", "ReplicaCore"]),
         module(
             "Sources/Consensus/PeerTransport",
             [
                 "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry", "Crypto", "Logging",
                 "NIOCore", "NIOPosix", "NIOSSL",
             ]),
+        module("Sources/Consensus/PromotionCore", ["BodyIdentity", "KeyValueStore", "MetadataState", "Raft", "ReplicaCore"]),
         module("Sources/Consensus/Raft"),
         module("Sources/Consensus/RaftStorage", ["Checksum", "FileAccess", "Raft"]),
         module(
@@ -67,35 +70,35 @@ let package = Package(
         module(
             "Sources/Engine/Backup",
             [
-                "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore",
-                "Logging", "NIOCore", "NIOPosix",
+                "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState",
+                "ObjectDataStore", "Logging", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/BodyReplication",
             [
-                "BodyIdentity", "Engines", "KeyValueStore", "MetadataState", "ObjectDataStore", "PeerTransport", "Raft",
-                "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
+                "BodyCore", "BodyIdentity", "Engines", "KeyValueStore", "MetadataState", "ObjectDataStore", "PeerTransport",
+                "Raft", "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
             ]),
         module("Sources/Engine/Encryption", ["BodyIdentity", "Engines", "MetadataState", "Crypto", "NIOCore"]),
         module(
             "Sources/Engine/Engines",
             [
-                "BodyIdentity", "Checksum", "FileAccess", "KeyValueStore", "MetadataState", "ObjectDataStore", "Logging",
-                "Metrics", "NIOCore", "NIOPosix",
+                "BodyIdentity", "Checksum", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState", "ObjectDataStore",
+                "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/Replication",
             [
-                "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore",
-                "MetadataState", "ObjectDataStore", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore", "TextFormats",
-                "Crypto", "Logging", "Metrics", "NIOCore", "NIOPosix",
+                "Backup", "BodyCore", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore",
+                "MetadataState", "ObjectDataStore", "PeerTransport", "PromotionCore", "Raft", "RaftStorage", "ReplicaCore",
+                "TextFormats", "Crypto", "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/RustFSMetadata",
             [
                 "Addresses", "Backup", "BodyReplication", "Checksum", "ConnectionFailures", "Engines", "FileAccess",
-                "KeyValueStore", "MetadataState", "PeerTransport", "Raft", "ReplicaCore", "Replication", "S3Requests",
-                "SavedFiles", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOPosix",
+                "KeyValueStore", "MetadataState", "PeerTransport", "PromotionCore", "Raft", "ReplicaCore", "Replication",
+                "S3Requests", "SavedFiles", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/S3Requests",
@@ -116,8 +119,8 @@ let package = Package(
             "Sources/Access/KeyManagement",
             [
                 "Addresses", "Authorization", "ConnectionFailures", "Encryption", "Engines", "IAM", "KeyValueStore",
-                "MetadataState", "ServerSettings", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
-                "NIOPosix",
+                "Maintenance", "MetadataState", "ServerSettings", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore",
+                "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Access/OpenID", ["Addresses", "TextFormats", "WebRequests", "Crypto", "CryptoExtras", "Logging"]),
 
@@ -125,9 +128,9 @@ let package = Package(
             "Sources/Interfaces/AdminAPI",
             [
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
-                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Raft",
-                "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations", "Telemetry", "TextFormats",
-                "Logging", "NIOCore", "NIOHTTP1",
+                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
+                "PromotionCore", "Raft", "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations",
+                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
@@ -187,21 +190,24 @@ let package = Package(
         program(
             "Sources/Programs/rustfs-metadata",
             [
-                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyReplication",
-                "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer", "HTTP1Server", "IAM",
-                "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID", "PeerTransport",
-                "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles", "ServerSettings",
-                "SharedOperations", "Telemetry", "TextFormats", "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore",
-                "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
+                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
+                "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
+                "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "Maintenance", "MetadataState", "Migration",
+                "Notifications", "OpenID", "PeerTransport", "PromotionCore", "Raft", "ReplicaCore", "Replication",
+                "RustFSMetadata", "S3API", "S3Requests", "SavedFiles", "ServerSettings", "SharedOperations", "Telemetry",
+                "TextFormats", "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "NIOSSL", "ServiceLifecycle", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
 
         module("Sources/Testing/FileAccessTestKit", ["FileAccess"]),
+        module("Sources/Testing/InMemoryStorage", ["KeyValueStore"]),
         module(
             "Sources/Testing/SimulationKit",
             [
-                "BodyIdentity", "BodyReplication", "Checksum", "Fairness", "FileAccess", "FileAccessTestKit", "KeyValueStore",
-                "MetadataState", "Raft", "RaftStorage", "ReplicaCore", "Crypto", "NIOCore",
+                "BodyCore", "BodyIdentity", "BodyReplication", "Checksum", "Fairness", "FileAccess", "FileAccessTestKit",
+                "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "PromotionCore", "Raft", "RaftStorage",
+                "ReplicaCore", "Crypto", "NIOCore",
             ]),
 
         program("Benchmarks/http-baseline", ["ArgumentParser", "NIOCore", "NIOHTTP1", "NIOPosix"]),
@@ -213,7 +219,8 @@ let package = Package(
         module("Tests/KeyValueStoreTestKit", ["KeyValueStore", "RandomTestKit"]),
         module("Tests/LogTestKit", ["Logging"]),
         module("Tests/RandomTestKit"),
-        module("Tests/ReplicaTestKit", ["KeyValueStore", "MetadataState", "Raft", "ReplicaCore", "NIOCore"]),
+        module(
+            "Tests/ReplicaTestKit", ["InMemoryStorage", "KeyValueStore", "MetadataState", "Raft", "ReplicaCore", "NIOCore"]),
         module("Tests/ServerTestKit", ["NIOCore", "NIOHTTP1", "NIOPosix"]),
 
         tests("Tests/AccessPolicyTests", ["AccessPolicy", "RandomTestKit"]),
@@ -232,7 +239,8 @@ let package = Package(
                 "Backup", "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore",
                 "MetadataState", "ObjectDataStore", "Raft", "RaftStorage", "ReplicaCore", "Replication", "Logging", "NIOCore",
             ]),
-        tests("Tests/BodyReplicationTests", ["BodyIdentity", "BodyReplication", "ReplicaCore", "NIOCore"]),
+        tests("Tests/BodyCoreTests", ["BodyCore", "BodyIdentity", "MetadataState", "Raft", "ReplicaCore"]),
+        tests("Tests/BodyReplicationTests", ["BodyCore", "BodyIdentity", "BodyReplication", "ReplicaCore", "NIOCore"]),
         tests("Tests/ChecksumTests", ["Checksum"]),
         tests("Tests/ConnectionFailuresTests", ["ConnectionFailures", "NIOCore"]),
         tests("Tests/EncryptionTests", ["BodyIdentity", "Encryption", "Engines", "MetadataState", "Crypto", "NIOCore"]),
@@ -258,10 +266,16 @@ let package = Package(
         tests(
             "Tests/KeyManagementTests",
             ["Authorization", "Encryption", "KeyManagement", "MetadataState", "ServerSettings", "Crypto", "Logging"]),
-        tests("Tests/KeyValueStoreTests", ["KeyValueStore", "KeyValueStoreTestKit"]),
+        tests("Tests/KeyValueStoreTests", ["InMemoryStorage", "KeyValueStore", "KeyValueStoreTestKit"]),
+        tests(
+            "Tests/MaintenanceTests",
+            ["BodyIdentity", "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "RandomTestKit", "NIOCore"]),
         tests(
             "Tests/MetadataStateTests",
-            ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState", "RandomTestKit", "Crypto", "NIOCore"]),
+            [
+                "BodyIdentity", "Checksum", "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "RandomTestKit",
+                "Crypto", "NIOCore",
+            ]),
         tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
         tests(
@@ -280,20 +294,23 @@ let package = Package(
             "Tests/PeerTransportTests",
             ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
         tests(
+            "Tests/PromotionCoreTests",
+            ["InMemoryStorage", "KeyValueStore", "MetadataState", "PromotionCore", "Raft", "ReplicaCore", "ReplicaTestKit"]),
+        tests(
             "Tests/RaftStorageTests", ["Checksum", "FileAccess", "FileAccessTestKit", "Raft", "RaftStorage", "RandomTestKit"]),
         tests("Tests/RaftTests", ["Raft"]),
         tests(
             "Tests/ReplicaCoreTests",
             [
-                "BodyIdentity", "KeyValueStore", "MetadataState", "Raft", "RandomTestKit", "ReplicaCore", "ReplicaTestKit",
-                "NIOCore",
+                "BodyIdentity", "InMemoryStorage", "KeyValueStore", "MetadataState", "PromotionCore", "Raft", "RandomTestKit",
+                "ReplicaCore", "ReplicaTestKit", "NIOCore",
             ]),
         tests(
             "Tests/ReplicationTests",
             [
                 "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "FileAccessTestKit",
-                "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "Raft", "RaftStorage", "ReplicaCore",
-                "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
+                "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "PromotionCore", "Raft", "RaftStorage",
+                "ReplicaCore", "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
             ]),
         tests(
             "Tests/RustFSMetadataTests",

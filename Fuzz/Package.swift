@@ -3,8 +3,9 @@ import PackageDescription
 
 // Fuzz targets for what reads bytes from disks and networks. A package of its own, because everything in it is compiled with libFuzzer's
 // instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Authorization`, `Backup`,
-// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `ReplicaCore`, `S3API`, `S3Requests` and
-// `SharedOperations` only to those that decoders need, so that little else has to be compiled. `script/fuzz` builds and runs it.
+// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `PromotionCore`, `ReplicaCore`, `S3API`,
+// `S3Requests` and `SharedOperations` only to those that decoders need, so that little else has to be compiled.
+// `script/fuzz` builds and runs it.
 let package = Package(
     name: "fuzz",
     dependencies: [.package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2"))],
@@ -39,6 +40,7 @@ let package = Package(
         .target(
             name: "ReplicaCore",
             dependencies: ["Checksum", "KeyValueStore", "MetadataState", "Raft", "BodyIdentity", "TextFormats"]),
+        .target(name: "PromotionCore", dependencies: ["MetadataState", "Raft", "ReplicaCore"]),
         .target(name: "PeerTransport", dependencies: ["Checksum", .product(name: "NIOCore", package: "swift-nio")]),
         .target(
             name: "HTTP1Server",
@@ -75,7 +77,7 @@ let package = Package(
         .executableTarget(name: "fuzz-policy", dependencies: ["AccessPolicy"]),
         .executableTarget(name: "fuzz-record", dependencies: ["Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-configuration-change", dependencies: ["Raft"]),
-        .executableTarget(name: "fuzz-peer-message", dependencies: ["ReplicaCore"]),
+        .executableTarget(name: "fuzz-peer-message", dependencies: ["PromotionCore", "ReplicaCore"]),
         .executableTarget(name: "fuzz-command", dependencies: ["Raft", "ReplicaCore"]),
         .executableTarget(name: "fuzz-replication-record", dependencies: ["ReplicaCore"]),
         .executableTarget(

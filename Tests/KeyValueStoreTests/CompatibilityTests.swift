@@ -1,4 +1,5 @@
 import Foundation
+import InMemoryStorage
 import KeyValueStore
 import KeyValueStoreTestKit
 import Testing

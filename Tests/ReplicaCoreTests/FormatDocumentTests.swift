@@ -1,6 +1,8 @@
 import Foundation
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
+import PromotionCore
 import Raft
 import ReplicaCore
 import ReplicaTestKit

@@ -1,4 +1,5 @@
-package import KeyValueStore
+package import InMemoryStorage
+import KeyValueStore
 import MetadataState
 package import Raft
 package import ReplicaCore

@@ -9,10 +9,13 @@ struct ModuleTests {
     /// The modules that decide and do not act, with all that each may import besides the others.
     static let cores: [String: Set<String>] = [
         "AccessPolicy": [],
+        "BodyCore": ["BodyIdentity"],
         // `PolicyCache` has a lock.
         "IAM": ["Synchronization"],
+        "Maintenance": ["BodyIdentity", "Checksum", "KeyValueStore"],
         // Hashes, `ByteBuffer`, `memcmp`, and a lock around a cache.
         "MetadataState": ["BodyIdentity", "Checksum", "Crypto", "Glibc", "KeyValueStore", "NIOCore", "Synchronization"],
+        "PromotionCore": ["BodyIdentity", "KeyValueStore"],
         "Raft": [],
         "ReplicaCore": ["BodyIdentity", "Checksum", "KeyValueStore"],
         "TextFormats": [],
@@ -64,8 +67,8 @@ struct ModuleTests {
     @Test("The cores have no files, sockets, clocks, threads or chance", arguments: cores.keys.sorted())
     func purity(module: String) throws {
         #expect(try imports(of: module).subtracting(Self.cores.keys).isSubset(of: Self.cores[module] ?? []))
-        // The state machine is specialized for RocksDB's snapshots and transactions, but it only uses those that it is given.
-        let given = module == "MetadataState" ? /RocksDB(?:Snapshot|Transaction)\b/ : /^$/
+        // These two are specialized for RocksDB's snapshots and transactions, but only use those that they are given.
+        let given = ["Maintenance", "MetadataState"].contains(module) ? /RocksDB(?:Snapshot|Transaction)\b/ : /^$/
         let acting =
             /\b(await|Task|ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|RocksDB\w*)\b|\.(random|randomElement|shuffled)\(/
         for file in Repository.sources(of: module) {
@@ -111,11 +114,10 @@ struct ModuleTests {
     @Test("Every module of Swift has tests beside it, in a folder of its name")
     func tests() {
         // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
-        // the ids are names of files.
+        // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB.
         let untested: Set = [
             "CChecksum", "CConsolePages", "CJemalloc", "CRocksDB", "CRocksDBLogger", "FileAccessTestKit", "BodyIdentity",
-            "rustfs-admin",
-            "rustfs-metadata", "rustfs-simulate",
+            "InMemoryStorage", "rustfs-admin", "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })
         for module in Repository.modules where !untested.contains(module) {

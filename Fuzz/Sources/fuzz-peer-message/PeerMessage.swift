@@ -1,3 +1,4 @@
+import PromotionCore
 import ReplicaCore
 
 /// What a peer sends: whatever decodes encodes to the same bytes.

@@ -1,6 +1,7 @@
 import Crypto
 import Encryption
 package import Engines
+import Maintenance
 package import MetadataState
 
 /// Finds out whether this node has the cluster's keys before a client needs them. It opens samples, because a name proves nothing.

@@ -2,6 +2,7 @@ import Crypto
 import Encryption
 package import Engines
 import KeyValueStore
+import Maintenance
 package import MetadataState
 
 /// Moves data keys to the current versions of the server's keys, without reading any body.

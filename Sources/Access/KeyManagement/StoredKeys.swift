@@ -1,5 +1,6 @@
 import Engines
 import KeyValueStore
+import Maintenance
 import MetadataState
 
 /// The key versions that this node's state depends on, with one object of each. It searches slowly, and needs no leader.

@@ -58,12 +58,12 @@ package struct BytesReader {
     }
 
     package mutating func readUInt8() throws(DecodingFault) -> UInt8 { try read(UInt8.self) }
-    mutating func readUInt16() throws(DecodingFault) -> UInt16 { try read(UInt16.self) }
+    package mutating func readUInt16() throws(DecodingFault) -> UInt16 { try read(UInt16.self) }
     package mutating func readUInt32() throws(DecodingFault) -> UInt32 { try read(UInt32.self) }
     package mutating func readUInt64() throws(DecodingFault) -> UInt64 { try read(UInt64.self) }
     mutating func readUInt128() throws(DecodingFault) -> UInt128 { try read(UInt128.self) }
 
-    mutating func readBool(_ field: String) throws(DecodingFault) -> Bool {
+    package mutating func readBool(_ field: String) throws(DecodingFault) -> Bool {
         switch try readUInt8() {
         case 0: return false
         case 1: return true
@@ -77,7 +77,7 @@ package struct BytesReader {
     }
 
     /// A count in 16 bits.
-    mutating func readCount16(_ field: String, max: Int) throws(DecodingFault) -> Int {
+    package mutating func readCount16(_ field: String, max: Int) throws(DecodingFault) -> Int {
         let count = Int(try readUInt16())
         guard count <= max else { throw .tooMany(field: field, count: count) }
         return count
@@ -94,7 +94,7 @@ package struct BytesReader {
     }
 
     /// A length in 32 bits, then as many bytes.
-    mutating func readBlob(_ field: String, max: Int) throws(DecodingFault) -> [UInt8] {
+    package mutating func readBlob(_ field: String, max: Int) throws(DecodingFault) -> [UInt8] {
         Array(try readPayload(field, max: max).slice)
     }
 
@@ -112,7 +112,7 @@ package struct BytesReader {
         return bytes[offset..<end]
     }
 
-    mutating func readVersion(_ expected: UInt8) throws(DecodingFault) {
+    package mutating func readVersion(_ expected: UInt8) throws(DecodingFault) {
         let version = try readUInt8()
         guard version == expected else { throw .unknownVersion(version) }
     }
@@ -123,7 +123,7 @@ package struct BytesReader {
 
     // MARK: Vocabulary
 
-    mutating func readNode(_ field: String) throws(DecodingFault) -> NodeID {
+    package mutating func readNode(_ field: String) throws(DecodingFault) -> NodeID {
         let node = try readUInt64()
         guard node != 0 else { throw .invalid(field: field) }
         return NodeID(node)
@@ -149,7 +149,7 @@ package struct BytesReader {
     }
 
     /// Sorted node ids, each once.
-    mutating func readNodes(_ field: String, max: Int) throws(DecodingFault) -> [NodeID] {
+    package mutating func readNodes(_ field: String, max: Int) throws(DecodingFault) -> [NodeID] {
         let count = try readCount16(field, max: max)
         var nodes: [NodeID] = []
         for _ in 0..<count {
@@ -196,7 +196,7 @@ extension BytesReader {
     }
 
     /// Sorted by node, each once.
-    mutating func readMembers(max: Int) throws(DecodingFault) -> [Member] {
+    package mutating func readMembers(max: Int) throws(DecodingFault) -> [Member] {
         let count = try readCount16("members", max: max)
         var members: [Member] = []
         for _ in 0..<count {
@@ -209,7 +209,7 @@ extension BytesReader {
 }
 
 extension [UInt8] {
-    mutating func append(_ nodes: [NodeID]) {
+    package mutating func append(_ nodes: [NodeID]) {
         appendLittleEndian(UInt16(nodes.count))
         for node in nodes { appendLittleEndian(node.rawValue) }
     }
@@ -235,7 +235,7 @@ extension [UInt8] {
         append(contentsOf: member.address)
     }
 
-    mutating func append(_ members: [Member]) {
+    package mutating func append(_ members: [Member]) {
         appendLittleEndian(UInt16(members.count))
         for member in members { append(member) }
     }
@@ -248,7 +248,7 @@ extension [UInt8] {
     }
 
     /// A length in 32 bits, then the bytes.
-    mutating func appendBlob(_ bytes: [UInt8]) { appendPayload(Payload(bytes)) }
+    package mutating func appendBlob(_ bytes: [UInt8]) { appendPayload(Payload(bytes)) }
 
     mutating func appendPayload(_ payload: Payload) {
         let bytes = payload.slice

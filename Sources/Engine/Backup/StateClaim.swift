@@ -2,6 +2,7 @@ import Engines
 import Foundation
 import KeyValueStore
 import Logging
+import Maintenance
 import MetadataState
 
 /// Keeps collectors from deleting the outside bodies of a saved state while a snapshot file needs them.

@@ -1,3 +1,4 @@
+import BodyCore
 import BodyIdentity
 import MetadataState
 import NIOCore

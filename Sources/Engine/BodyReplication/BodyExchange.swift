@@ -1,3 +1,4 @@
+package import BodyCore
 package import Engines
 package import Logging
 import MetadataState
@@ -6,7 +7,7 @@ package import NIOPosix
 package import ObjectDataStore
 package import PeerTransport
 package import Raft
-package import ReplicaCore
+import ReplicaCore
 import Synchronization
 
 /// Moves bodies between this node and its peers, over the lane of bodies.

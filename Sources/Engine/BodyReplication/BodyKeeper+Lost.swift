@@ -1,3 +1,4 @@
+import BodyCore
 package import BodyIdentity
 import Engines
 package import KeyValueStore

@@ -1,3 +1,4 @@
+import BodyCore
 package import BodyIdentity
 package import Engines
 import Logging

@@ -1,6 +1,7 @@
+package import BodyCore
 package import BodyIdentity
 package import Raft
-package import ReplicaCore
+import ReplicaCore
 import Synchronization
 
 /// The ledger of a running node. Any thread may tell it something; its keeper acts upon it.

@@ -1,3 +1,4 @@
+package import BodyCore
 package import BodyIdentity
 package import NIOCore
 import ObjectDataStore

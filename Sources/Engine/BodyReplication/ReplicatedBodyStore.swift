@@ -1,10 +1,11 @@
+package import BodyCore
 package import BodyIdentity
 package import Engines
 package import MetadataState
 import NIOPosix
 import ObjectDataStore
 import Raft
-package import ReplicaCore
+import ReplicaCore
 
 /// The body store of a cluster: each body is a file on every member, and on a quorum before an operation names it.
 package final class ReplicatedBodyStore: BodyStore {

@@ -1,4 +1,5 @@
 import Addresses
+import BodyCore
 import BodyReplication
 import Foundation
 import Logging

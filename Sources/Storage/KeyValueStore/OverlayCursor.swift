@@ -12,12 +12,12 @@ package struct OverlayCursor<Base: KeyValueCursor>: KeyValueCursor {
 
     /// Both stand at or beyond (in the direction) the record under the cursor.
     private var base: Base
-    private var overlay: SortedBytesMap<TransactionOverlay.Write>.Cursor
+    private var overlay: SortedBytesMap.Cursor
     private var position = CursorPosition.unpositioned
     private var source = Source.base
     private var direction = Direction.forward
 
-    init(base: Base, overlay: SortedBytesMap<TransactionOverlay.Write>.Cursor) {
+    init(base: Base, overlay: SortedBytesMap.Cursor) {
         self.base = base
         self.overlay = overlay
     }

@@ -1,4 +1,3 @@
-package typealias InMemoryTransaction = OverlayTransaction<InMemorySnapshot>
 package typealias RocksDBTransaction = OverlayTransaction<RocksDBSnapshot>
 
 /// A batch of writes to a store that reads its own writes. One thread at a time.
@@ -12,7 +11,7 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     /// Of a value that a nonblocking transaction reads. A larger one, as the manifest of many parts, stands for much work to come.
     private static var nonblockingValueByteCountMax: Int { 4 << 10 }
 
-    init(base: Base, familyCount: Int, mayWait: Bool = true) {
+    package init(base: Base, familyCount: Int, mayWait: Bool = true) {
         self.mayWait = mayWait
         overlay = TransactionOverlay(familyCount: familyCount)
         self.base = base
@@ -33,6 +32,26 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
     package func deleteRange(from lowerBound: [UInt8], to upperBound: [UInt8], in family: ColumnFamily) {
         precondition(family.deletesRanges, "a range is deleted in a family that is not made for it")
         overlay.deletedRanges.append(TransactionOverlay.DeletedRange(family: family, lowerBound, upperBound))
+    }
+
+    /// Commits the writes to maps instead of a database, one for each column family.
+    package func apply(to maps: inout [SortedBytesMap]) {
+        for range in overlay.deletedRanges {
+            let records = maps[range.family.index]
+            var cursor = SortedBytesMap.Cursor(records, from: range.lowerBound, to: range.upperBound)
+            cursor.seekToFirst()
+            while cursor.isValid {
+                maps[range.family.index].remove(cursor.key)
+                cursor.next()
+            }
+        }
+        unsafe overlay.forEach { index, key, value in
+            if let value = unsafe value {
+                unsafe maps[index].put([UInt8](value), for: [UInt8](key))
+            } else {
+                unsafe maps[index].remove([UInt8](key))
+            }
+        }
     }
 
     package var savepoint: TransactionSavepoint { TransactionSavepoint(overlay: overlay.savepoint) }

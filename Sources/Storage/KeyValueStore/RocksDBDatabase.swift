@@ -163,5 +163,5 @@ enum RocksDBAccess {
 }
 
 extension KeyValueStoreError {
-    static var storeIsClosed: KeyValueStoreError { KeyValueStoreError(.closed, "the store was closed") }
+    package static var storeIsClosed: KeyValueStoreError { KeyValueStoreError(.closed, "the store was closed") }
 }

@@ -1,6 +1,6 @@
 extension SortedBytesMap {
     /// A position among the keys in `lowerBound ..< upperBound` of the map as it was when the cursor was made.
-    struct Cursor: Sendable {
+    package struct Cursor: Sendable {
         private let root: Node
         private let lowerBound: [UInt8]?
         private let upperBound: [UInt8]?
@@ -8,27 +8,27 @@ extension SortedBytesMap {
         private var index = 0
         private(set) var position = CursorPosition.unpositioned
 
-        init(_ map: SortedBytesMap, from lowerBound: [UInt8]?, to upperBound: [UInt8]?) {
+        package init(_ map: SortedBytesMap, from lowerBound: [UInt8]?, to upperBound: [UInt8]?) {
             self.root = map.root
             self.lowerBound = lowerBound
             self.upperBound = upperBound
         }
 
-        var isValid: Bool { position == .onRecord }
+        package var isValid: Bool { position == .onRecord }
 
         /// Precondition: `isValid`.
-        var key: [UInt8] {
+        package var key: [UInt8] {
             precondition(isValid, "the cursor stands on no record")
             return leaf.keys[index]
         }
 
         /// Precondition: `isValid`.
-        var value: Value {
+        package var value: Value {
             precondition(isValid, "the cursor stands on no record")
             return leaf.values[index]
         }
 
-        mutating func seek(to key: [UInt8]) {
+        package mutating func seek(to key: [UInt8]) {
             if let lowerBound, compareBytes(key, lowerBound) < 0 {
                 land(on: root.first(atOrAfter: lowerBound), otherwise: .afterLast)
             } else {
@@ -36,15 +36,15 @@ extension SortedBytesMap {
             }
         }
 
-        mutating func seekToFirst() {
+        package mutating func seekToFirst() {
             land(on: root.first(atOrAfter: lowerBound ?? []), otherwise: .afterLast)
         }
 
-        mutating func seekToLast() {
+        package mutating func seekToLast() {
             land(on: root.last(before: upperBound), otherwise: .beforeFirst)
         }
 
-        mutating func next() {
+        package mutating func next() {
             switch position {
             case .unpositioned, .afterLast: break
             case .beforeFirst: seekToFirst()
@@ -57,7 +57,7 @@ extension SortedBytesMap {
             }
         }
 
-        mutating func previous() {
+        package mutating func previous() {
             switch position {
             case .unpositioned, .beforeFirst: break
             case .afterLast: seekToLast()

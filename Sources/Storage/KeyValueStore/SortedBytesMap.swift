@@ -4,14 +4,19 @@
 /// It is a B+ tree of arrays. Arrays are copied on write, so the sharing needs no reference counts of our own, and the
 /// shape depends on nothing but the sequence of calls. Leaves may become underfull by removals but never stay empty, which
 /// keeps a search O(log n) of the largest size the map ever had: enough for write batches and for simulation.
-struct SortedBytesMap<Value: Sendable>: Sendable {
+package struct SortedBytesMap: Sendable {
+    /// Nil marks a deletion that a transaction has not committed yet.
+    package typealias Value = [UInt8]?
+
     private(set) var root = Node()
-    private(set) var count = 0
+    package private(set) var count = 0
+
+    package init() {}
 
     var isEmpty: Bool { count == 0 }
 
-    /// - Returns: the value for `key`, or `nil`. For optional values, the outer optional says whether the key is present.
-    func value(for key: [UInt8]) -> Value? {
+    /// - Returns: the value for `key`. The outer optional says whether the key is present.
+    package func value(for key: [UInt8]) -> Value? {
         guard count > 0 else { return nil }
         return root.value(for: key)
     }
@@ -78,7 +83,8 @@ extension SortedBytesMap {
         func value(for key: [UInt8]) -> Value? {
             if !isLeaf { return children[childIndex(for: key)].value(for: key) }
             let (index, found) = search(key)
-            return found ? values[index] : nil
+            guard found else { return nil }
+            return .some(values[index])
         }
 
         mutating func put(_ value: Value, for key: [UInt8]) -> (old: Value?, split: (separator: [UInt8], right: Node)?) {

@@ -26,7 +26,7 @@ struct TransactionOverlay {
 
     /// Most writes are never read again, and most batches are small: writes are sorted only when a read would take long otherwise.
     private struct Family {
-        var sorted = SortedBytesMap<Write>()
+        var sorted = SortedBytesMap()
         /// In the order in which they were made. The first `sortedCount` are in `sorted` too.
         var writes: [Pending] = []
         var sortedCount = 0
@@ -118,7 +118,7 @@ struct TransactionOverlay {
 
     /// It counts the writes instead of holding them, because the next write would then copy them all.
     struct Savepoint {
-        fileprivate let families: [(sorted: SortedBytesMap<Write>, unsorted: Range<Int>)]
+        fileprivate let families: [(sorted: SortedBytesMap, unsorted: Range<Int>)]
         fileprivate let byteCount: Int
         fileprivate let deletedRanges: [DeletedRange]
     }
@@ -195,8 +195,8 @@ struct TransactionOverlay {
     /// A cursor over the writes in `lowerBound ..< upperBound`, deletions included.
     mutating func cursor(
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?
-    ) -> SortedBytesMap<Write>.Cursor {
+    ) -> SortedBytesMap.Cursor {
         families[family.index].sort(bytes)
-        return SortedBytesMap<Write>.Cursor(families[family.index].sorted, from: lowerBound, to: upperBound)
+        return SortedBytesMap.Cursor(families[family.index].sorted, from: lowerBound, to: upperBound)
     }
 }

@@ -1,3 +1,4 @@
+import Maintenance
 import MetadataState
 import RandomTestKit
 import Testing

@@ -1,4 +1,5 @@
 import BodyIdentity
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
 import Testing

@@ -1,5 +1,7 @@
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
+import PromotionCore
 import Raft
 import ReplicaCore
 import ReplicaTestKit

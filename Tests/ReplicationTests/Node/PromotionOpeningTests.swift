@@ -3,6 +3,7 @@ import FileAccessTestKit
 import KeyValueStore
 import Logging
 import MetadataState
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

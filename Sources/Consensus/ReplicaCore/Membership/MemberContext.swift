@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 
 /// What a change of members carries besides its steps: whose disks the new nodes are, and where they are reached.
 struct MemberContext: Hashable {
@@ -40,7 +40,7 @@ extension [Member] {
     /// The place of a node in this sorted list, or where it belongs.
     private func place(of node: NodeID) -> Int { firstIndex { $0.node >= node } ?? count }
 
-    func member(_ node: NodeID) -> Member? {
+    package func member(_ node: NodeID) -> Member? {
         let place = place(of: node)
         return place < count && self[place].node == node ? self[place] : nil
     }

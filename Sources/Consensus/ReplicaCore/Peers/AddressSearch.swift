@@ -50,7 +50,7 @@ struct AddressSearch: Sendable {
 
 extension LocalNode {
     /// Where the member is dialled now.
-    func dialledAddress(of member: Member) -> [UInt8] {
+    package func dialledAddress(of member: Member) -> [UInt8] {
         guard search(for: member.node)?.dialsConfigured == true else { return member.address }
         return alternativeAddress(of: member.node) ?? member.address
     }

@@ -36,7 +36,7 @@ package struct Epoch: Hashable, Comparable, Sendable, CustomStringConvertible {
     }
 
     /// A decision that names the cluster which it gives up, so that every node which learns the epoch can retake it.
-    init(above known: Epoch, abandoning other: ClusterID, at clock: UInt64, random: UInt64) {
+    package init(above known: Epoch, abandoning other: ClusterID, at clock: UInt64, random: UInt64) {
         self.init(above: known, at: clock, random: other.rawValue & ~Self.tieMask | random & Self.tieMask)
     }
 
@@ -65,7 +65,7 @@ extension Epoch {
     ///
     /// It keeps the rival's time, so a new decision that knows either epoch outranks both. Outbidding ends, because a retaken epoch
     /// is no founding, and only a decision that was first made later is retaken above it.
-    func retaken(above rival: Mandate, abandoned: [ClusterID]) -> Epoch? {
+    package func retaken(above rival: Mandate, abandoned: [ClusterID]) -> Epoch? {
         guard self > .zero, self < rival.epoch, follows(rival, abandoned: abandoned) else { return nil }
         var next = Epoch(above: rival.epoch, lastRevision: revision, at: 0, random: 0)
         next.milliseconds = rival.epoch.milliseconds

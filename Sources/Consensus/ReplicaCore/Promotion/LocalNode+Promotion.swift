@@ -1,5 +1,5 @@
 import MetadataState
-import Raft
+package import Raft
 
 /// What the nodes of a promoted cluster still have to do.
 extension LocalNode {
@@ -25,12 +25,7 @@ extension LocalNode {
         return former
     }
 
-    /// See `MemberReport.audience`.
-    package func audience(as own: MemberReport) -> [Member] {
-        own.isRunning && !isMember ? [] : own.audience(topology) { hears($0, at: now) }
-    }
-
-    func hears(_ node: NodeID, at now: ClockReading) -> Bool {
+    package func hears(_ node: NodeID, at now: ClockReading) -> Bool {
         node == id || peers[node]?.isHeard(within: settings.unreachableMilliseconds, at: now) == true
     }
 
@@ -56,15 +51,5 @@ extension Topology {
     package func isTentative(_ genesis: Genesis?) -> Bool {
         !pendingVoters.isEmpty
             && pendingVoters.count + 1 == min(genesis?.members.count ?? 0, Plan.voterCountMax)
-    }
-
-    /// The notices for the nodes of the clusters that this one descends from, the oldest first.
-    package func successions(_ genesis: Genesis?) -> [Succession] {
-        guard let genesis, let founder = genesis.configuration.voters.first else { return [] }
-        return predecessors.map {
-            Succession(
-                predecessor: $0.cluster, successor: genesis.cluster, fork: LogEnd(term: $0.forkTerm, index: $0.forkIndex),
-                committed: $0.committedIndex, founder: founder, survivors: genesis.members)
-        }
     }
 }

@@ -65,7 +65,7 @@ package struct LocalNode: Sendable {
     private var removedSince: ClockReading?
 
     /// Of the newest event.
-    var now = ClockReading.zero
+    package internal(set) var now = ClockReading.zero
     /// What has come up since the driver took the last ones.
     var effects: [ReplicaEffect] = []
     /// What has become of commands, for `Commands` to tell.
@@ -113,11 +113,11 @@ package struct LocalNode: Sendable {
         if let soleFounder { effects.append(.note(.bootstrap(soleFounder.state))) }
     }
 
-    var id: NodeID { identity.node }
+    package var id: NodeID { identity.node }
     var isLeader: Bool { core.role == .leader }
 
     /// Not founded yet, not stopped.
-    var isMember: Bool {
+    package var isMember: Bool {
         switch phase {
         case .member: true
         case .bootstrapping, .founding, .waiting, .stopped: false

@@ -120,7 +120,7 @@ extension ReplicaStart {
 }
 
 extension StoredLog {
-    func term(at index: LogIndex) -> Term? {
+    package func term(at index: LogIndex) -> Term? {
         if index == baseIndex { return baseTerm }
         guard index > baseIndex, index <= lastIndex else { return nil }
         return termRuns.last { $0.firstIndex <= index }?.term

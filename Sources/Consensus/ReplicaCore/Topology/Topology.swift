@@ -11,7 +11,7 @@ package struct Topology: Hashable, Sendable {
     package static let tenantCountMax = 1024
     package static let tenantByteCountMax = 255
     package static let tenantWeightMax: UInt32 = 1000
-    static let rangeCountMax = 256
+    package static let rangeCountMax = 256
 
     /// Nil: the autopilot is off.
     package var plan: Plan?

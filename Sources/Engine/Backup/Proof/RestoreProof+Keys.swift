@@ -1,4 +1,5 @@
 import KeyValueStore
+import Maintenance
 import MetadataState
 
 /// The data keys of encrypted objects.

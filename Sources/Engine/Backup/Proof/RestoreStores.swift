@@ -1,6 +1,7 @@
 import BodyIdentity
 import Engines
 import Logging
+import Maintenance
 import MetadataState
 import NIOCore
 

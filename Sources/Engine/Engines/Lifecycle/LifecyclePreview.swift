@@ -1,4 +1,5 @@
 import KeyValueStore
+import Maintenance
 package import MetadataState
 
 /// One page of what lifecycle rules would do at a given time. It runs the scan of a real pass, and applies nothing.

@@ -1,4 +1,5 @@
 package import Logging
+import Maintenance
 package import MetadataState
 import Synchronization
 

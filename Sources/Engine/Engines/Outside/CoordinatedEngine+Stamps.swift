@@ -1,3 +1,4 @@
+import Maintenance
 package import MetadataState
 import Synchronization
 

@@ -1,5 +1,6 @@
 import BodyIdentity
 import KeyValueStore
+import Maintenance
 import MetadataState
 import NIOCore
 import Synchronization

@@ -1,6 +1,7 @@
 import BodyIdentity
 import KeyValueStore
 package import Logging
+import Maintenance
 import MetadataState
 import Synchronization
 

@@ -1,4 +1,5 @@
 import BodyIdentity
+import Maintenance
 import MetadataState
 import NIOCore
 

@@ -1,3 +1,4 @@
+package import Maintenance
 package import MetadataState
 import NIOCore
 

@@ -1,5 +1,6 @@
 package import BodyIdentity
 import FileAccess
+import Maintenance
 package import MetadataState
 package import NIOCore
 import ObjectDataStore

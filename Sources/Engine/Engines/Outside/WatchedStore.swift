@@ -1,4 +1,5 @@
 import Logging
+import Maintenance
 import MetadataState
 import Metrics
 import NIOCore

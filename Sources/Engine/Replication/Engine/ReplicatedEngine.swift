@@ -1,3 +1,4 @@
+import BodyCore
 import BodyIdentity
 package import BodyReplication
 package import Engines

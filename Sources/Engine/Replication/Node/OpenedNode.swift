@@ -6,6 +6,7 @@ import Logging
 import MetadataState
 import NIOPosix
 import ObjectDataStore
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

@@ -5,6 +5,7 @@ import Logging
 import MetadataState
 import NIOCore
 import PeerTransport
+import PromotionCore
 import Raft
 import ReplicaCore
 import Synchronization

@@ -1,3 +1,4 @@
+import BodyCore
 import BodyReplication
 import Logging
 import MetadataState

@@ -5,6 +5,7 @@ import MetadataState
 import NIOCore
 import NIOPosix
 import PeerTransport
+package import PromotionCore
 import Raft
 package import ReplicaCore
 

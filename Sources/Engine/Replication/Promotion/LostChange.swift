@@ -1,5 +1,6 @@
 import KeyValueStore
 package import MetadataState
+package import PromotionCore
 import Raft
 import RaftStorage
 package import ReplicaCore

@@ -1,4 +1,5 @@
 import Engines
+import PromotionCore
 import Raft
 package import ReplicaCore
 

@@ -1,6 +1,7 @@
 import Engines
 import Logging
 import MetadataState
+import PromotionCore
 import Raft
 import ReplicaCore
 import Synchronization

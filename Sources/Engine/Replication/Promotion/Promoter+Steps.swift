@@ -7,6 +7,7 @@ import KeyValueStore
 import Logging
 import MetadataState
 import NIOPosix
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

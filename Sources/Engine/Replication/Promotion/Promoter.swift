@@ -3,8 +3,9 @@ import Engines
 import MetadataState
 import NIOCore
 import PeerTransport
+package import PromotionCore
 package import Raft
-package import ReplicaCore
+import ReplicaCore
 import Synchronization
 
 /// Drives a promotion from the node that the operator has called. `Promotion` decides, and each survivor performs its own steps

@@ -3,6 +3,7 @@ import FileAccess
 import KeyValueStore
 import Logging
 import ObjectDataStore
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

@@ -1,3 +1,4 @@
+package import PromotionCore
 import Raft
 package import ReplicaCore
 import Synchronization

@@ -1,7 +1,8 @@
 import FileAccess
 import MetadataState
+package import PromotionCore
 import Raft
-package import ReplicaCore
+import ReplicaCore
 
 /// `<data>/FENCE` (docs/formats/identity.md). It is a file of its own because `reinstate` does not know the cluster's version, and
 /// an earlier release must still be able to read the identity.

@@ -1,5 +1,6 @@
 package import FileAccess
 import MetadataState
+package import PromotionCore
 package import Raft
 package import ReplicaCore
 

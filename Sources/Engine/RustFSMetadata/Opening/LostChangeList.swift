@@ -1,5 +1,6 @@
 import FileAccess
 package import MetadataState
+import PromotionCore
 import ReplicaCore
 package import Replication
 import TextFormats

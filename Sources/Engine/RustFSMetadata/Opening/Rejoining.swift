@@ -2,6 +2,7 @@ import Engines
 import FileAccess
 import MetadataState
 import NIOPosix
+import PromotionCore
 import Raft
 import ReplicaCore
 import Replication

@@ -3,6 +3,7 @@ import BodyReplication
 import Engines
 import MetadataState
 import NIOHTTP1
+import PromotionCore
 import Raft
 import ReplicaCore
 import Replication

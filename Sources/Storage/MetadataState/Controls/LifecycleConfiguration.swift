@@ -55,13 +55,13 @@ package struct LifecycleConfiguration: FieldRecord {
     }
 
     /// Of a delete marker with no versions below it. A rule that expires objects by age also removes old markers.
-    func markerExpiration(key: [UInt8], modified: UInt64, day: LifecycleDay) -> Deadline? {
+    package func markerExpiration(key: [UInt8], modified: UInt64, day: LifecycleDay) -> Deadline? {
         earliest(key, 0, []) { $0.expiredMarkers == .remove ? 0 : nil }
             ?? expiration(key: key, size: 0, tags: [], modified: modified, day: day)
     }
 
     /// Of a version that was replaced at that time, and has so many newer noncurrent versions.
-    func noncurrentExpiration(
+    package func noncurrentExpiration(
         key: [UInt8], size: UInt64, tags: [ResourceTag], replaced: UInt64, newerCount: UInt64, day: LifecycleDay
     ) -> Deadline? {
         earliest(key, size, tags) { rule in
@@ -78,7 +78,7 @@ package struct LifecycleConfiguration: FieldRecord {
     /// - Parameters:
     ///   - since: when a current version was written, or a noncurrent one replaced.
     ///   - newerCount: the number of newer noncurrent versions; nil for the current version.
-    func transition(
+    package func transition(
         key: [UInt8], size: UInt64, attributes: StoredAttributes, since: UInt64, newerCount: UInt64?, passed: UInt64,
         day: LifecycleDay
     ) -> (action: LifecycleTransition, deadline: Deadline)? {

@@ -29,6 +29,14 @@ package struct ExpireObjects: Hashable, Sendable {
         /// The class that a transition gives the version, and the outside store that its bodies move to.
         package var storageClass = ""
         package var store = ""
+
+        package init(
+            kind: Kind, key: ObjectKey, position: CommitPosition, record: StateDigest, successor: CommitPosition? = nil,
+            newerCount: UInt8 = 0
+        ) {
+            (self.kind, self.key, self.position, self.record) = (kind, key, position, record)
+            (self.successor, self.newerCount) = (successor, newerCount)
+        }
     }
 
     /// With the documents whose rules were applied.

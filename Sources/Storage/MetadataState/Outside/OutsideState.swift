@@ -87,7 +87,7 @@ package struct BodyCount: FieldRecord {
 
     package init(count: UInt64 = 0, bytes: UInt64 = 0) { (self.count, self.bytes) = (count, bytes) }
 
-    mutating func add(_ length: UInt64, times: Int = 1) {
+    package mutating func add(_ length: UInt64, times: Int = 1) {
         count &+= UInt64(truncatingIfNeeded: times)
         bytes &+= UInt64(truncatingIfNeeded: times) &* length
     }

@@ -11,6 +11,10 @@ package struct BodyLocation: Hashable, Sendable {
 }
 
 extension MetadataReader {
+    package func appliedIndex() throws(MetadataReadError) -> UInt64 {
+        try record(KeySchema.applied, in: KeySchema.system, AppliedRecord.decode)?.index ?? 0
+    }
+
     package func outsideState() throws(MetadataReadError) -> OutsideState? {
         try record(KeySchema.outside, in: KeySchema.system, OutsideState.decode)
     }

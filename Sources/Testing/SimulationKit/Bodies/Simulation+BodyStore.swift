@@ -1,5 +1,7 @@
+import BodyCore
 import BodyIdentity
 import BodyReplication
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
 import Raft

@@ -1,7 +1,10 @@
 import BodyIdentity
 import FileAccessTestKit
+import InMemoryStorage
 import KeyValueStore
+import Maintenance
 import MetadataState
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

@@ -1,4 +1,6 @@
+import BodyCore
 import FileAccessTestKit
+import InMemoryStorage
 import KeyValueStore
 import Raft
 import RaftStorage

@@ -1,3 +1,4 @@
+import InMemoryStorage
 import KeyValueStore
 import Raft
 import ReplicaCore

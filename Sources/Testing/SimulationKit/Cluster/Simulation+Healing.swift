@@ -1,4 +1,5 @@
 import FileAccessTestKit
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
 import Raft

@@ -1,5 +1,7 @@
 import FileAccessTestKit
+import InMemoryStorage
 import KeyValueStore
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

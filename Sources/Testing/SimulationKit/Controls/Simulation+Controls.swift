@@ -1,4 +1,6 @@
+import InMemoryStorage
 import KeyValueStore
+import Maintenance
 import MetadataState
 import Raft
 import ReplicaCore

@@ -1,3 +1,4 @@
+import PromotionCore
 import Raft
 import ReplicaCore
 

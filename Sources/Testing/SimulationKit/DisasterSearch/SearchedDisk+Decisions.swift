@@ -1,4 +1,5 @@
 import MetadataState
+import PromotionCore
 import Raft
 import ReplicaCore
 

@@ -1,4 +1,5 @@
 import KeyValueStore
+import Maintenance
 import MetadataState
 import Raft
 import ReplicaCore

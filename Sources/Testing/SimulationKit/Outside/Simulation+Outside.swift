@@ -1,5 +1,7 @@
+import BodyCore
 import BodyIdentity
 import KeyValueStore
+import Maintenance
 import MetadataState
 import Raft
 import ReplicaCore

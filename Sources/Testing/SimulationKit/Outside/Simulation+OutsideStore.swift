@@ -1,4 +1,5 @@
 import KeyValueStore
+import Maintenance
 import MetadataState
 
 /// The keys of a bucket. Their bytes do not matter, because no key is used for different ones.

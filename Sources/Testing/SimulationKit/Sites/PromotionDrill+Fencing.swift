@@ -1,5 +1,6 @@
 import KeyValueStore
 import MetadataState
+import PromotionCore
 import Raft
 import ReplicaCore
 

@@ -1,6 +1,8 @@
 import BodyIdentity
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
+import PromotionCore
 import Raft
 import RaftStorage
 import ReplicaCore

@@ -1,5 +1,7 @@
 import BodyIdentity
+import InMemoryStorage
 import KeyValueStore
+import Maintenance
 import MetadataState
 import NIOCore
 

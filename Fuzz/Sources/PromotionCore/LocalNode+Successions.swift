@@ -1,0 +1,1 @@
+../../../Sources/Consensus/PromotionCore/LocalNode+Successions.swift

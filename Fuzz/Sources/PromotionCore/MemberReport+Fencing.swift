@@ -1,0 +1,1 @@
+../../../Sources/Consensus/PromotionCore/MemberReport+Fencing.swift

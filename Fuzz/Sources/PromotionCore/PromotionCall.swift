@@ -1,0 +1,1 @@
+../../../Sources/Consensus/PromotionCore/PromotionCall.swift

@@ -1,1 +1,0 @@
-../../../Sources/Consensus/ReplicaCore/Promotion/MemberReport.swift

@@ -1,1 +1,0 @@
-../../../Sources/Consensus/ReplicaCore/Promotion/Standing.swift

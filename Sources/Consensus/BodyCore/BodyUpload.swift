@@ -1,0 +1,297 @@
+package import BodyIdentity
+package import MetadataState
+package import Raft
+package import ReplicaCore
+
+/// One body on its way to the members of the cluster, as a value: which replicas have taken how much, and when that is enough.
+///
+/// ```
+///   sent ───────────────────────────────────────────► data
+///   replicas   receiving (accepted …) ──► durable          a quorum of these: the manifest may be proposed
+///                       └───────────────► failed           no quorum left: the upload has failed
+/// ```
+///
+/// A write waits for the slowest of a quorum, briefly for other voters, and never for learners. A replica that falls too far behind is
+/// given up, and repairs itself later. The node that receives the client's bytes is a replica like the others: the upload goes on if its
+/// own disk fails.
+package struct BodyUpload: Sendable {
+    package enum Requirement: Sendable, Hashable {
+        case majority
+        /// All voters (`write_quorum: all`).
+        case all
+    }
+
+    package enum Phase: Sendable, Hashable {
+        case receiving
+        case durable
+        case failed(BodyFailure)
+
+        fileprivate var failure: BodyFailure? { if case .failed(let failure) = self { failure } else { nil } }
+    }
+
+    package struct Replica: Sendable, Hashable {
+        package let node: NodeID
+        /// Bytes that its store has taken.
+        package fileprivate(set) var accepted: UInt64 = 0
+        package fileprivate(set) var phase = Phase.receiving
+        /// When it last took something, or was given something after it had taken all.
+        fileprivate var movedAt: ClockReading
+        fileprivate var hasStalled = false
+        fileprivate var windowCount = 1
+    }
+
+    /// What the writer of the client's bytes waits for.
+    package enum Condition: Sendable, Hashable {
+        /// There is room for more.
+        case room
+        /// A quorum holds the body.
+        case quorum
+    }
+
+    /// What the node is to do.
+    package enum Action: Sendable, Equatable {
+        /// Its own log says that the replica is given up; nil: it is too slow.
+        case gaveUp(NodeID, BodyFailure?)
+        /// The peer forgets what it has taken.
+        case abort(NodeID)
+        /// The peer deletes the body: nothing will refer to it.
+        case discard(NodeID)
+        /// The writer goes on; it hears which nodes hold the body durably.
+        case resume(Result<[NodeID], EngineError>)
+        /// Nothing is left to do for this upload.
+        case end
+    }
+
+    package let id: BodyID
+    /// It receives the client's bytes.
+    private let node: NodeID
+    private let configuration: Configuration
+    private let requirement: Requirement
+    private let settings: BodyUploadSettings
+    /// Voters and learners, sorted by node.
+    package private(set) var replicas: [Replica]
+    /// Bytes given to the replicas.
+    package private(set) var sent: UInt64 = 0
+    package private(set) var isFinishing = false
+    /// The node's uploads in progress, this one included.
+    package var concurrentCount = 1
+    private var waiting: Condition?
+    /// The writer knows that a quorum holds it.
+    private var isTold = false
+    /// Milliseconds that the upload has yet to wait for replicas that a quorum does not need.
+    private var patience: UInt64
+    private var actions: [Action] = []
+
+    /// - Parameters:
+    ///   - configuration: with a voter at least.
+    ///   - windows: from `BodyPeers.receivers`. Nil gives every member one.
+    package init(
+        _ id: BodyID, by node: NodeID, in configuration: Configuration, requirement: Requirement,
+        settings: BodyUploadSettings, windows: [NodeID: Int]? = nil, at now: ClockReading
+    ) {
+        self.id = id
+        self.node = node
+        self.configuration = configuration
+        self.requirement = requirement
+        self.settings = settings
+        patience = settings.patienceMilliseconds
+        replicas = configuration.members.compactMap { member -> Replica? in
+            guard let windows else { return Replica(node: member, movedAt: now) }
+            if let count = windows[member] { return Replica(node: member, movedAt: now, windowCount: count) }
+            // A voter that is left out still counts in `chanceOfResending`.
+            return configuration.hasVoter(member) ? Replica(node: member, phase: .failed(.unreachable), movedAt: now) : nil
+        }
+    }
+
+    /// What has come of all that happened since the last call.
+    package mutating func takeActions() -> [Action] {
+        defer { actions = [] }
+        return actions
+    }
+
+    /// Peers that are given what is sent.
+    package var receivers: [NodeID] {
+        replicas.filter { $0.phase == .receiving && $0.node != node }.map(\.node)
+    }
+
+    /// Bytes that a majority of the voters has yet to take. Those for a distant voter count less, since most are merely in flight.
+    package var backlog: UInt64 {
+        let voters = replicas.filter { $0.phase.failure == nil && configuration.hasVoter($0.node) }
+        let lags = voters.map { (sent - $0.accepted) / UInt64(max(1, $0.windowCount)) }.sorted()
+        return lags.isEmpty ? 0 : lags[lags.count / 2]
+    }
+
+    // MARK: The writer
+
+    package mutating func send(byteCount: Int, at now: ClockReading) {
+        let before = sent
+        change({ $0.accepted == before }) { $0.movedAt = now }
+        sent = before + UInt64(byteCount)
+    }
+
+    /// All has been sent; the replicas are asked to make it durable.
+    package mutating func finish(at now: ClockReading) {
+        isFinishing = true
+        change({ _ in true }) { $0.movedAt = now }
+    }
+
+    /// `resume` answers.
+    package mutating func wait(for condition: Condition) {
+        waiting = condition
+        decide()
+    }
+
+    /// Nothing will refer to the body.
+    package mutating func cancel() {
+        resume(.failure(EngineError(.unavailable, "the upload was aborted")))
+        // A peer may have it already, or be about to.
+        for replica in replicas where replica.node != node { actions += [.abort(replica.node), .discard(replica.node)] }
+        actions.append(.end)
+    }
+
+    /// Whether an upload that has lost its quorum would find one if it were sent again. It is pending until enough peers reconnect.
+    ///
+    /// During a rolling restart, a quorum is up at every moment, but no peer may have received the whole body.
+    package func chanceOfResending(isConnected: (NodeID) -> Bool) -> VoteResult {
+        guard !replicas.contains(where: { $0.node == node && $0.phase.failure != nil }) else { return .lost }
+        return vote { replica in
+            guard let failure = replica.phase.failure else { return true }
+            guard failure == .unreachable, !replica.hasStalled else { return false }
+            return isConnected(replica.node) ? true : nil
+        }
+    }
+
+    /// The body will be sent again. Peers are not told to discard it, because that might delete the second copy.
+    package mutating func withdraw() { actions += receivers.map { .abort($0) } + [.end] }
+
+    // MARK: The replicas
+
+    /// The replica's store has taken that many bytes.
+    package mutating func accepted(_ byteCount: UInt64, by node: NodeID, at now: ClockReading) {
+        guard byteCount <= sent else { return failed(on: node, .protocolViolation) }
+        change({ $0.node == node && $0.accepted < byteCount }) { replica in
+            replica.accepted = byteCount
+            replica.movedAt = now
+        }
+        decide()
+    }
+
+    package mutating func durable(on node: NodeID) {
+        guard isFinishing else { return failed(on: node, .protocolViolation) }
+        let all = sent
+        change({ $0.node == node }) { replica in
+            replica.accepted = all
+            replica.phase = .durable
+        }
+        decide()
+    }
+
+    package mutating func failed(on node: NodeID, _ failure: BodyFailure) {
+        giveUp([node], failure)
+        decide()
+    }
+
+    /// - Parameter milliseconds: since the last time.
+    package mutating func tick(after milliseconds: UInt64, at now: ClockReading) {
+        let stalled = replicas.filter { replica in
+            (isFinishing || replica.accepted < sent)
+                && now.milliseconds(since: replica.movedAt) >= settings.stallMilliseconds
+        }
+        change({ stalled.contains($0) }) { $0.hasStalled = true }
+        giveUp(stalled.map(\.node), nil)
+        // A write that a quorum has room for waits for the others.
+        if waiting == .room, hasRoom { patience -= min(patience, milliseconds) }
+        decide()
+    }
+
+    /// - Parameter failure: nil: they are too slow.
+    private mutating func giveUp(_ nodes: [NodeID], _ failure: BodyFailure?) {
+        for place in replicas.indices where replicas[place].phase == .receiving && nodes.contains(replicas[place].node) {
+            replicas[place].phase = .failed(failure ?? .unreachable)
+            actions.append(.gaveUp(replicas[place].node, failure))
+            if replicas[place].node != node { actions.append(.abort(replicas[place].node)) }
+        }
+    }
+
+    /// Only replicas that still receive change.
+    private mutating func change(_ isMeant: (Replica) -> Bool, _ change: (inout Replica) -> Void) {
+        for place in replicas.indices where replicas[place].phase == .receiving && isMeant(replicas[place]) {
+            change(&replicas[place])
+        }
+    }
+
+    // MARK: Decisions
+
+    /// Lets the writer go on if it may.
+    private mutating func decide() {
+        switch outcome {
+        case .lost: resume(.failure(error))
+        case .won:
+            if waiting != nil { isTold = true }
+            resume(.success(replicas.filter { $0.phase == .durable }.map(\.node)))
+        case .pending:
+            // The next bytes may be sent when a quorum has room, and the others have, or were waited for long enough.
+            guard waiting == .room, hasRoom else { break }
+            let behind = replicas.filter { $0.phase == .receiving && !hasRoom($0) }.map(\.node)
+            if patience > 0, behind.contains(where: { configuration.hasVoter($0) }) { break }
+            giveUp(behind, nil)
+            resume(.success([]))
+        }
+        // The others may still get there; when all have, nothing is left to do.
+        if isTold, !replicas.contains(where: { $0.phase == .receiving }) { actions.append(.end) }
+    }
+
+    private mutating func resume(_ result: Result<[NodeID], EngineError>) {
+        guard waiting != nil else { return }
+        waiting = nil
+        actions.append(.resume(result))
+    }
+
+    /// Whether enough replicas hold it durably: won, it may be referenced; lost, they never will.
+    private var outcome: VoteResult {
+        vote { $0.phase == .receiving ? nil : $0.phase == .durable }
+    }
+
+    private func vote(_ answer: (Replica) -> Bool?) -> VoteResult {
+        switch requirement {
+        case .majority:
+            return configuration.quorum.vote { node in replicas.first { $0.node == node }.flatMap(answer) }
+        case .all:
+            let answers = replicas.filter { configuration.hasVoter($0.node) }.map(answer)
+            if answers.contains(false) { return .lost }
+            return answers.contains(nil) ? .pending : .won
+        }
+    }
+
+    /// Whether a quorum has room for more.
+    private var hasRoom: Bool { vote { $0.phase.failure != nil ? false : hasRoom($0) ? true : nil } == .won }
+
+    private func hasRoom(_ replica: Replica) -> Bool {
+        let count = min(replica.windowCount, max(1, settings.sharedWindowCount / concurrentCount))
+        return sent - replica.accepted < UInt64(count * settings.windowByteCount)
+    }
+
+    /// What the writer is told when no quorum is left.
+    private var error: EngineError {
+        let reasons = replicas.compactMap { replica in
+            replica.phase.failure.map { "node \(replica.node.rawValue): \($0)" }
+        }
+        let isFull = replicas.compactMap(\.phase.failure).allSatisfy { $0 == .noSpace }
+        return EngineError(
+            isFull ? .noSpace : .unavailable, "too few nodes can store the body (\(reasons.joined(separator: "; ")))")
+    }
+}
+
+/// How far replicas may fall behind.
+package struct BodyUploadSettings: Sendable, Hashable {
+    /// Bytes given to a replica that its store has not taken. A distant one gets several windows.
+    package var windowByteCount = 1 << 20
+    /// Concurrent uploads share this many, but each has at least one. It is a third of what the transport queues for a peer.
+    package var sharedWindowCount = 32
+    /// For so long all writes of an upload together wait for voters that a quorum does not need.
+    package var patienceMilliseconds: UInt64 = 500
+    /// A replica that takes nothing for so long has failed.
+    package var stallMilliseconds: UInt64 = 10_000
+
+    package init() {}
+}

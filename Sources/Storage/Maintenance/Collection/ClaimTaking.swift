@@ -1,0 +1,105 @@
+package import MetadataState
+
+/// Claims a state in its lineage and in each ancestor. It needs the store only, so it works without a running engine.
+package struct ClaimTaking: Sendable {
+    package let name: String
+    private let lineages: OutsideLineages
+    private let index: UInt64
+    private let successor: OutsideID?
+
+    /// - Parameter name: must never be used again.
+    package init(backup name: String, of lineages: OutsideLineages, at index: UInt64) {
+        (self.name, self.lineages, self.index, successor) = (name, lineages, index, nil)
+    }
+
+    /// - Parameter lineages: as they are in the snapshot file, before the fork.
+    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
+        name = OutsideClaim.name(ofCluster: successor)
+        (self.lineages, self.index, self.successor) = (lineages, index, successor)
+    }
+
+    /// In the state's own lineage.
+    package var claim: OutsideClaim {
+        OutsideClaim(name: name, lineage: lineages.own, index: index, holder: successor ?? lineages.own)
+    }
+
+    /// - Returns: false if copies of the state may have been deleted. The claim is removed from this store then.
+    package func steps(in store: String) -> OutsideSteps<Bool> {
+        let own = lineages.own
+        let claims = lineages[store: store].ancestorClaims(named: name, holder: claim.holder) + [claim]
+        // A cluster made from the backup must see that the lineage has an owner, even before the owner's first round.
+        let owning = StoreSteps.put(OutsideClaim(ownerOf: own).askedKey, unless: successor != nil)
+        let taking = OutsideSteps<Bool>.each(claims[...], from: true) { isWhole, claim in
+            isWhole ? claim.take(history: claims.map(\.lineage)) : .done(false)
+        }
+        return requireCollectorsBucket(store).then { _ in owning }.then { _ in taking }.then { isWhole in
+            StoreSteps.delete(isWhole ? [] : claims.flatMap(\.keys)).then { _ in .done(isWhole) }
+        }
+    }
+
+    /// No round would see a backup's claim in a copy of the bucket. A restored cluster may well go on in one.
+    private func requireCollectorsBucket(_ store: String) -> OutsideSteps<Void> {
+        guard successor == nil, let stamp = lineages[store: store].stamp else { return .done(()) }
+        let error = EngineError(.outsideStore, "the outside store \(store) is an outdated copy of the cluster's bucket")
+        return stamp.isShown(in: lineages.own).then { $0 ? .done(()) : .refused(error) }
+    }
+}
+
+extension CollectionRecord {
+    func ancestorClaims(named name: String, holder: OutsideID) -> [OutsideClaim] {
+        others.filter(\.isAncestor).map { OutsideClaim(name: name, lineage: $0.id, index: $0.forkIndex, holder: holder) }
+    }
+}
+
+extension OutsideClaim {
+    /// Writes before it reads, as a round does, so that one of the two sees the other.
+    /// - Parameter history: the lineages of the claimed state, oldest first.
+    func take(history: [OutsideID]) -> OutsideSteps<Bool> {
+        .put(askedKey) { .put(HorizonKey.sentinel(in: lineage)) { accept(heirs: history.drop { $0 != lineage }) } }
+    }
+
+    /// - Parameter registered: the voucher keys that this claimant has put.
+    private func accept(heirs: ArraySlice<OutsideID>, registered: [String] = []) -> OutsideSteps<Bool> {
+        LineageSurvey.of(lineage, containing: [askedKey, HorizonKey.sentinel(in: lineage)]).then { survey in
+            // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage. Any other adopter
+            // disregards the claims of its own descendants here, so those prove nothing.
+            let isObeyed = survey.adopters.allSatisfy { heirs.contains($0) }
+            let vouchers = survey.claims.compactMap { $0.narrowed(to: index) }.filter {
+                $0.isAccepted && (isObeyed || heirs.contains($0.holder))
+            }
+            // A voucher must be seen after it was registered.
+            let isVouchedFor = !Set(survey.voucherKeys + registered).isDisjoint(with: vouchers.map(\.voucherKey))
+            if isVouchedFor || (isObeyed && survey.horizon <= index) { return .put(acceptedKey) { .done(true) } }
+            // A cluster's claim outlasts those of its backups, so one key serves them all.
+            let lasting = vouchers.first { Self.cluster(named: $0.name) != nil }
+            guard let key = (lasting ?? vouchers.first)?.voucherKey else { return .done(false) }
+            return .put(key) { accept(heirs: heirs, registered: registered + [key]) }
+        }
+    }
+
+    /// Drops the claim in every lineage of a store. - Returns: in how many it was.
+    package static func drop(_ name: String) -> OutsideSteps<Int> {
+        LineageSurvey.all.then { surveys in
+            let claims = surveys.flatMap(\.claims).filter { $0.name == name }
+            return StoreSteps.delete(claims.flatMap(\.keys)).then { _ in .done(claims.count) }
+        }
+    }
+
+    /// Refuses the claim of a cluster that has collected since that time. It catches an operator's mistake, and nothing relies on it.
+    package static func checkDrop(of name: String, by own: OutsideID?, activeSince: UInt64) -> OutsideSteps<Void> {
+        guard let cluster = cluster(named: name) else { return .done(()) }
+        guard cluster != own else {
+            return .refused(EngineError(.preconditionFailed, "the claim \(name) is this cluster's own claim"))
+        }
+        return LineageSurvey.of(cluster).then { survey in
+            // A date in the future must not block the drop for ever.
+            let recent = activeSince...(activeSince + LifecycleDay.real.milliseconds)
+            guard let last = survey.rounds.last, recent.contains(last.milliseconds) else { return .done(()) }
+            return .refused(
+                EngineError(
+                    .preconditionFailed,
+                    "the claim \(name) belongs to a cluster that was running within the last three hours; stop it for good, and try again later"
+                ))
+        }
+    }
+}

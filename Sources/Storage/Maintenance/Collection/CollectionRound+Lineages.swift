@@ -1,0 +1,171 @@
+package import MetadataState
+
+/// The part of a round that concerns ancestors and adopted lineages.
+extension CollectionRound {
+    private var clusterName: String { OutsideClaim.name(ofCluster: lineage) }
+
+    // MARK: Adopting
+
+    /// The delay lets members and reads finish with a replaced state, and lets an owner that is still alive renew its claim.
+    func takeOverAdopted(_ progress: Progress) -> OutsideSteps<Progress> {
+        .each(progress.others.filter { $0.adoptionIndex > 0 }[...], from: progress) { progress, other in
+            guard other.adoptionIndex <= appliedByAll, isOld(other.adoptionMilliseconds) else {
+                return surveyAndNote(other.id).then { _ in .done(progress) }
+            }
+            return retire(other).then { end(other, $0, progress) }.then { obstacle in
+                var next = progress
+                if let obstacle { next.report.waiting = obstacle } else { next.owned.insert(other.id) }
+                return .done(next)
+            }
+        }
+    }
+
+    /// Drops the claims that this cluster had before a restore. - Returns: what is in the lineage then.
+    private func retire(_ other: OtherLineage) -> OutsideSteps<LineageSurvey> {
+        surveyAndNote(other.id).then { survey in
+            guard other.isRetired(survey), survey.hasOwner || other.phase == .adopted else { return .done(survey) }
+            return OutsideClaim.drop(OutsideClaim.name(ofCluster: other.id)).then { _ in surveyAndNote(other.id) }
+        }
+    }
+
+    /// The end is a horizon beyond every index, so it too is put before the claims are listed. - Returns: the obstacle, if any.
+    private func end(_ other: OtherLineage, _ survey: LineageSurvey, _ progress: Progress) -> OutsideSteps<String?> {
+        if let obstacle = other.obstacle(among: survey.claims, own: lineage, ownClaims: progress.claims) {
+            return .done(obstacle)
+        }
+        let key = HorizonKey.end(of: other.id, by: lineage)
+        return StoreSteps.put(key, unless: survey.adopters.contains(lineage)).then { _ in
+            survey.claimsBeforeDeleting(containing: [key]).then {
+                .done(other.obstacle(among: $0, own: lineage, ownClaims: progress.claims))
+            }
+        }
+    }
+
+    // MARK: Sweeping
+
+    /// Sweeps the cluster's own lineage. Only an operator may ask for it, because a clone can write there unnoticed.
+    package static func sweepOwn(_ lineage: OutsideID, in store: String) -> OutsideSteps<Void> {
+        CollectionRound(store: store, lineage: lineage, keepMilliseconds: 0, passed: 0, appliedByAll: 0, token: 0)
+            .sweep(lineage, after: nil, count: BodyCount()).then { _ in .done(()) }
+    }
+
+    private func requireOneHistory(beforeDeleting keys: [String]) -> OutsideSteps<Void> {
+        LineageSurvey.of(lineage).then { survey in
+            read { (state, record) throws(MetadataReadError) in
+                let births = keys.compactMap { OutsideCopy.parse($0, store: store)?.copy.birth }
+                guard let reason = reasonToStop(survey, record, applied: try state.appliedIndex(), births: births) else {
+                    return .done(())
+                }
+                // The log will grow past those births, so the conflict has to be recorded now.
+                return stop(because: reason, survey).then { .refused(EngineError(.preconditionFailed, $0.problem ?? reason)) }
+            }
+        }
+    }
+
+    /// What the round would sweep.
+    func countUnrecorded(_ progress: Progress) -> OutsideSteps<BodyCount> {
+        let unswept = progress.others.filter { progress.owned.contains($0.id) && $0.phase != .swept }
+        return .each(unswept[...], from: BodyCount()) { count, other in
+            let counting = sweep(other.id, after: nil, count: count, onlyCounts: true)
+            return counting.then { first in counting.then { .done(first.count > $0.count ? first : $0) } }
+        }
+    }
+
+    /// No later round looks again, so a second pass finds what a wrong listing has hidden from the first.
+    private func sweepAdopted(_ other: OutsideID, count: UInt64) -> OutsideSteps<UInt64> {
+        sweep(other, after: nil, count: BodyCount()).then { sweep(other, after: nil, count: $0) }.then { swept in
+            write(.swept, other).then { _ in .done(count + swept.count) }
+        }
+    }
+
+    /// Deletes the copies without a record. A record precedes its keys, so the read after the listing finds it.
+    /// - Returns: `count` plus the copies, without the bytes of their last segments.
+    private func sweep(_ other: OutsideID, after key: String?, count: BodyCount, onlyCounts: Bool = false) -> OutsideSteps<
+        BodyCount
+    > {
+        .list(prefix: OutsideCopy.prefix(of: other), after: key) { keys, isLast in
+            read { (state, _) throws(MetadataReadError) in
+                var (unknown, total) = ([String](), count)
+                for key in keys {
+                    // The store's name is not compared, in case two names stand for one bucket.
+                    guard let (copy, segment) = OutsideCopy.parse(key, store: store),
+                        try !state.copies(of: copy.body).contains(where: { $0.copy.keyPrefix == copy.keyPrefix })
+                    else { continue }
+                    if !onlyCounts { unknown.append(key) }
+                    if segment == 0 { total.count += 1 } else { total.bytes += OutsideSegments.contentByteCount }
+                }
+                let check: OutsideSteps<Void> =
+                    other == lineage && !unknown.isEmpty ? requireOneHistory(beforeDeleting: unknown) : .done(())
+                let deleted: OutsideSteps<Void> = check.then { [unknown] _ in StoreSteps.delete(unknown) }
+                return deleted.then { [total] _ in
+                    isLast ? .done(total) : sweep(other, after: keys.last, count: total, onlyCounts: onlyCounts)
+                }
+            }
+        }
+    }
+
+    // MARK: Letting go
+
+    func tidyLineages(_ progress: Progress) -> OutsideSteps<Report> {
+        if progress.others.isEmpty { return .done(progress.report) }
+        let adopted = progress.others.filter { progress.owned.contains($0.id) }
+        let sweeping = OutsideSteps<UInt64>.each(adopted[...], from: 0) { count, other in
+            let swept: OutsideSteps<UInt64> = other.phase == .swept ? .done(count) : sweepAdopted(other.id, count: count)
+            return swept.then { count in leaveIfEmpty(other).then { _ in .done(count) } }
+        }
+        return sweeping.then { count in
+            leaveIfUnused(progress.others.filter { $0.phase == .inherited }, after: nil).then { _ in
+                var report = progress.report
+                report.deletedCount += count
+                return .done(report)
+            }
+        }
+    }
+
+    /// The key that ends the lineage stays, so that its snapshot files are refused.
+    private func leaveIfEmpty(_ other: OtherLineage) -> OutsideSteps<Void> {
+        let isInUse: OutsideSteps<Bool> = read { (_, record) throws(MetadataReadError) in
+            record.stamp?.formerLineage == other.id ? .done(true) : LineageSurvey.hasBodies(in: other.id)
+        }
+        return isInUse.then { isInUse in
+            if isInUse { return .done(()) }
+            return LineageSurvey.of(other.id).then { survey in
+                StoreSteps.keys(under: StoreStamp.prefix(of: other.id)).then { stamps in
+                    StoreSteps.delete(survey.rounds.map { $0.key(in: other.id) } + survey.voucherKeys + stamps)
+                }.then { _ in leave(other) }
+            }
+        }
+    }
+
+    /// All ancestors are left together, because a claim in one of them also protects the copies of those that it has adopted.
+    private func leaveIfUnused(_ ancestors: [OtherLineage], after copy: OutsideCopy?) -> OutsideSteps<Void> {
+        if ancestors.isEmpty { return .done(()) }
+        return read { (state, _) throws(MetadataReadError) in
+            let page = try state.copies(after: copy, countMax: StoreSteps.pageCount)
+            if page.contains(where: { $0.copy.store == store && $0.copy.lineage != lineage }) { return .done(()) }
+            guard page.count < StoreSteps.pageCount else { return leaveIfUnused(ancestors, after: page.last?.copy) }
+            return .each(ancestors[...], from: ()) { _, ancestor in leave(ancestor) }
+        }
+    }
+
+    private func leave(_ other: OtherLineage) -> OutsideSteps<Void> {
+        let claim = OutsideClaim(name: clusterName, lineage: other.id, index: other.forkIndex, holder: lineage)
+        return StoreSteps.delete(claim.keys).then { _ in write(.forget, other.id, index: other.adoptionIndex) }
+    }
+
+    /// Takes this cluster's claims again if someone has dropped them, and reports it if that came too late.
+    func renewClaims(_ report: Report) -> OutsideSteps<Report> {
+        read { (_, record) throws(MetadataReadError) in
+            let claims = record.ancestorClaims(named: clusterName, holder: lineage)
+            return .each(claims[...], from: report) { report, claim in
+                LineageSurvey.of(claim.lineage).then { survey in
+                    if survey.claims.contains(where: { $0.name == claim.name && $0.isAccepted }) { return .done(report) }
+                    var loss = report
+                    loss.problem =
+                        "this cluster's claim on lineage \(claim.lineage) was dropped, so copies may be gone; scrub the store"
+                    return claim.take(history: claims.map(\.lineage) + [lineage]).then { [loss] in .done($0 ? report : loss) }
+                }
+            }
+        }
+    }
+}
