@@ -211,7 +211,6 @@ let package = Package(
             ]),
 
         program("Benchmarks/http-baseline", ["ArgumentParser", "NIOCore", "NIOHTTP1", "NIOPosix"]),
-        program("Benchmarks/http-constant", ["HTTP1Server", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
         program("Benchmarks/raft-core", ["Raft", "ArgumentParser"]),
         program("Benchmarks/raft-log", ["FileAccess", "Raft", "RaftStorage", "ArgumentParser"]),
         program("Benchmarks/s3-load", ["ArgumentParser", "Crypto", "NIOCore", "NIOPosix"]),

@@ -139,15 +139,15 @@ func pseudoRandomBytes(_ count: Int, seed: UInt64 = 1) -> [UInt8] {
     func incremental() {
         let bytes = pseudoRandomBytes(2_000, seed: 5)
         unsafe bytes.withUnsafeBytes { all in
-            var (crc32c, crc32, crc64) = (CRC32C(), CRC32(), CRC64NVME())
+            var (crc32c, crc32, crc64) = (CRC32C(), UInt32(0), CRC64NVME())
             for start in stride(from: 0, to: 2_000, by: 333) {
                 let part = unsafe UnsafeRawBufferPointer(rebasing: all[start..<min(start + 333, 2_000)])
                 unsafe crc32c.update(part)
-                unsafe crc32.update(part)
+                crc32 = unsafe CRC32.checksum(part, seed: crc32)
                 unsafe crc64.update(part)
             }
             let whole = unsafe (CRC32C.checksum(all), CRC32.checksum(all), CRC64NVME.checksum(all))
-            #expect((crc32c.value, crc32.value, crc64.value) == whole)
+            #expect((crc32c.value, crc32, crc64.value) == whole)
         }
     }
 }

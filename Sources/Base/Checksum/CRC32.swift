@@ -1,31 +1,15 @@
 import CChecksum
 
-/// CRC-32/ISO-HDLC, that of zlib and Ethernet: S3's `x-amz-checksum-crc32`.
-package struct CRC32: Sendable, Equatable {
-    /// The checksum of the bytes so far; 0 before the first.
-    package private(set) var value: UInt32
-
-    /// Continues from the checksum of the bytes before.
-    package init(seed: UInt32 = 0) {
-        value = seed
-    }
-
-    package mutating func update(_ bytes: UnsafeRawBufferPointer) {
-        value = unsafe Self.checksum(bytes, seed: value)
-    }
-
-    /// The checksum of `bytes`; with the checksum of what comes before them as `seed`, that of both.
+/// CRC-32/ISO-HDLC, that of zlib and Ethernet: S3's `x-amz-checksum-crc32`. `CRC32C` documents the functions.
+package enum CRC32 {
     package static func checksum(_ bytes: UnsafeRawBufferPointer, seed: UInt32 = 0) -> UInt32 {
         unsafe cchecksum_crc32(seed, bytes.baseAddress, bytes.count)
     }
 
-    /// As `checksum`, by tables alone: what a processor without the instructions runs.
     package static func portableChecksum(_ bytes: UnsafeRawBufferPointer, seed: UInt32 = 0) -> UInt32 {
         unsafe cchecksum_crc32_portable(seed, bytes.baseAddress, bytes.count)
     }
 
-    /// The checksum of a concatenation, from those of its halves: the first may be of any length, the second's counts.
-    /// Costs some microseconds, whatever the length.
     package static func combine(_ first: UInt32, _ second: UInt32, secondByteCount: UInt64) -> UInt32 {
         cchecksum_crc32_combine(first, second, secondByteCount)
     }

@@ -5,7 +5,7 @@ import TextFormats
 
 /// One of S3's additional checksums while it is computed.
 package enum ChecksumHasher: Sendable {
-    case crc32(CRC32)
+    case crc32(UInt32)
     case crc32c(CRC32C)
     case crc64nvme(CRC64NVME)
     case sha1(Insecure.SHA1)
@@ -16,7 +16,7 @@ package enum ChecksumHasher: Sendable {
 
     package init(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {
-        case .crc32: self = .crc32(CRC32())
+        case .crc32: self = .crc32(0)
         case .crc32c: self = .crc32c(CRC32C())
         case .crc64nvme: self = .crc64nvme(CRC64NVME())
         case .sha1: self = .sha1(Insecure.SHA1())
@@ -32,9 +32,7 @@ package enum ChecksumHasher: Sendable {
     /// The bytes are not used after the call.
     package mutating func update(_ bytes: UnsafeRawBufferPointer) {
         switch self {
-        case .crc32(var crc):
-            unsafe crc.update(bytes)
-            self = .crc32(crc)
+        case .crc32(let crc): self = .crc32(unsafe CRC32.checksum(bytes, seed: crc))
         case .crc32c(var crc):
             unsafe crc.update(bytes)
             self = .crc32c(crc)
@@ -43,23 +41,23 @@ package enum ChecksumHasher: Sendable {
             self = .crc64nvme(crc)
         case .sha1(var hash):
             // The other reference goes first, so that the hash's state is not copied at each update.
-            self = .crc32(CRC32())
+            self = .crc32(0)
             unsafe hash.update(bufferPointer: bytes)
             self = .sha1(hash)
         case .sha256(var hash):
-            self = .crc32(CRC32())
+            self = .crc32(0)
             unsafe hash.update(bufferPointer: bytes)
             self = .sha256(hash)
         case .sha512(var hash):
-            self = .crc32(CRC32())
+            self = .crc32(0)
             unsafe hash.update(bufferPointer: bytes)
             self = .sha512(hash)
         case .md5(var hash):
-            self = .crc32(CRC32())
+            self = .crc32(0)
             unsafe hash.update(bufferPointer: bytes)
             self = .md5(hash)
         case .xxhash(var hash):
-            self = .crc32(CRC32())
+            self = .crc32(0)
             unsafe hash.update(bytes)
             self = .xxhash(hash)
         }
@@ -68,7 +66,7 @@ package enum ChecksumHasher: Sendable {
     /// The digest's bytes, big-endian.
     package var digest: [UInt8] {
         switch self {
-        case .crc32(let crc): Self.bigEndian(crc.value)
+        case .crc32(let crc): Self.bigEndian(crc)
         case .crc32c(let crc): Self.bigEndian(crc.value)
         case .crc64nvme(let crc): Self.bigEndian(crc.value)
         case .sha1(let hash): Array(hash.finalize())
