@@ -28,30 +28,29 @@ extension [UInt8] {
     }
 
     package mutating func append(ignored: [ClusterID]) {
-        appendLittleEndian(UInt16(ignored.count))
-        for cluster in ignored { appendLittleEndian(cluster.rawValue) }
+        appendList(ignored, count: .bits16) { $0.appendLittleEndian($1.rawValue) }
     }
 
     mutating func append(successions: [Succession]) {
-        appendLittleEndian(UInt16(successions.count))
-        for succession in successions { append(succession: succession) }
+        appendList(successions, count: .bits16) { $0.append(succession: $1) }
     }
 
     mutating func append(report: MemberReport) {
         append(report.identity)
-        append(ifKnown: report.cluster?.rawValue)
+        appendOptional(report.cluster?.rawValue)
         append(standing: report.standing)
         appendLittleEndian(report.version.rawValue)
         append(end: report.end)
         appendLittleEndian(report.applied.rawValue)
         append(report.configuration)
-        self += [report.isChangingMembers ? 1 : 0, report.isDamaged ? 1 : 0]
+        appendFlag(report.isChangingMembers)
+        appendFlag(report.isDamaged)
         append(report.members)
         append(report.readers)
-        append(ifKnown: report.leader?.rawValue)
-        append(ifKnown: report.lagMilliseconds)
+        appendOptional(report.leader?.rawValue)
+        appendOptional(report.lagMilliseconds)
         append(successions: report.successions)
-        self += [report.isTentative ? 1 : 0]
+        appendFlag(report.isTentative)
         append(ignored: report.ignored)
     }
 
@@ -60,43 +59,41 @@ extension [UInt8] {
         append(epoch: report.epoch)
         append(fence: report.fence)
         appendLittleEndian(report.lacks)
-        append(ifKnown: report.silenceMilliseconds)
+        appendOptional(report.silenceMilliseconds)
     }
 
     package mutating func append(fence: Fence) {
         for mandate in [fence.served, fence.decided] {
-            append(ifKnown: mandate?.cluster.rawValue)
-            if let mandate { append(epoch: mandate.epoch) }
+            appendOptional(mandate) { bytes, mandate in
+                bytes.appendLittleEndian(mandate.cluster.rawValue)
+                bytes.append(epoch: mandate.epoch)
+            }
         }
     }
 
     mutating func append(loss: PromotionLoss) {
-        append(ifKnown: loss.lastEntryMilliseconds)
-        append(ifKnown: loss.skippedRestore?.rawValue)
+        appendOptional(loss.lastEntryMilliseconds)
+        appendOptional(loss.skippedRestore?.rawValue)
         appendLittleEndian(loss.bodyCount)
         appendLittleEndian(loss.objectCount)
-        appendLittleEndian(UInt16(loss.objects.count))
-        for object in loss.objects {
-            appendBlob([UInt8](object.bucket.utf8))
-            appendBlob(object.key.bytes)
-            let (code, position, number): (UInt8, CommitPosition?, UInt16) =
-                switch object.kind {
-                case .version(.null): (0, nil, 0)
-                case .version(.version(let position)): (1, position, 0)
-                case .part(let upload, let number): (2, upload.position, number)
-                }
-            append(code)
-            appendLittleEndian(position?.index ?? 0)
-            appendLittleEndian(position?.offset ?? 0)
-            appendLittleEndian(number)
-            appendLittleEndian(object.size)
-            appendLittleEndian(object.modifiedMilliseconds)
-        }
+        appendList(loss.objects, count: .bits16) { $0.append(lost: $1) }
     }
 
-    private mutating func append(ifKnown number: UInt64?) {
-        self += [number == nil ? 0 : 1]
-        if let number { appendLittleEndian(number) }
+    private mutating func append(lost object: LostObject) {
+        appendBlob([UInt8](object.bucket.utf8))
+        appendBlob(object.key.bytes)
+        let (code, position, number): (UInt8, CommitPosition?, UInt16) =
+            switch object.kind {
+            case .version(.null): (0, nil, 0)
+            case .version(.version(let position)): (1, position, 0)
+            case .part(let upload, let number): (2, upload.position, number)
+            }
+        append(code)
+        appendLittleEndian(position?.index ?? 0)
+        appendLittleEndian(position?.offset ?? 0)
+        appendLittleEndian(number)
+        appendLittleEndian(object.size)
+        appendLittleEndian(object.modifiedMilliseconds)
     }
 
     private mutating func append(end: LogEnd) {
@@ -115,8 +112,7 @@ extension [UInt8] {
 
     private mutating func append(departure: Standing.Departure) {
         append(succession: departure.succession)
-        self += [departure.end == nil ? 0 : 1]
-        if let end = departure.end { append(end: end) }
+        appendOptional(departure.end) { $0.append(end: $1) }
         appendLittleEndian(departure.start)
     }
 }
@@ -137,25 +133,18 @@ extension BytesReader {
     }
 
     package mutating func readIgnored() throws(DecodingFault) -> [ClusterID] {
-        var ignored: [ClusterID] = []
-        for _ in 0..<(try readCount16("ignored", max: Topology.predecessorCountMax)) {
-            ignored.append(ClusterID(try readUInt64()))
-        }
-        return ignored
+        try readList("ignored", count: .bits16, max: Topology.predecessorCountMax) { try ClusterID($0.readUInt64()) }
     }
 
     mutating func readSurvivors() throws(DecodingFault) -> [Member] { try readMembers(max: MembershipLimits.listCountMax) }
 
     mutating func readSuccessions() throws(DecodingFault) -> [Succession] {
-        var successions: [Succession] = []
-        for _ in 0..<(try readCount16("successions", max: Topology.predecessorCountMax)) {
-            successions.append(try readSuccession())
-        }
-        return successions
+        try readList("successions", count: .bits16, max: Topology.predecessorCountMax) { try $0.readSuccession() }
     }
 
     mutating func readMemberReport() throws(DecodingFault) -> MemberReport {
-        var report = MemberReport(try readIdentity("node"), cluster: try readIfKnown("cluster").map { ClusterID($0) })
+        var report = MemberReport(
+            try readIdentity("node"), cluster: try readOptional("cluster") { try ClusterID($0.readUInt64()) })
         report.standing = try readStanding()
         report.version = ClusterVersion(try readUInt32())
         report.end = try readEnd()
@@ -165,8 +154,8 @@ extension BytesReader {
         report.isDamaged = try readBool("is damaged")
         report.members = try readMembers(max: MembershipLimits.memberCountMax)
         report.readers = try readNodes("readers", max: MembershipLimits.memberCountMax)
-        if try readBool("leader") { report.leader = try readNode("leader") }
-        report.lagMilliseconds = try readIfKnown("lag")
+        report.leader = try readOptional("leader") { try $0.readNode("leader") }
+        report.lagMilliseconds = try readOptional("lag") { try $0.readUInt64() }
         report.successions = try readSuccessions()
         report.isTentative = try readBool("is tentative")
         report.ignored = try readIgnored()
@@ -178,7 +167,7 @@ extension BytesReader {
         report.epoch = try readEpoch()
         report.fence = try readFence()
         report.lacks = try readUInt32()
-        report.silenceMilliseconds = try readIfKnown("silence")
+        report.silenceMilliseconds = try readOptional("silence") { try $0.readUInt64() }
         return report
     }
 
@@ -187,40 +176,35 @@ extension BytesReader {
     }
 
     private mutating func readMandate(_ field: String) throws(DecodingFault) -> Mandate? {
-        guard let cluster = try readIfKnown(field) else { return nil }
-        return Mandate(ClusterID(cluster), epoch: try readEpoch())
+        try readOptional(field) { try Mandate(ClusterID($0.readUInt64()), epoch: $0.readEpoch()) }
     }
 
     mutating func readLoss() throws(DecodingFault) -> PromotionLoss {
         var loss = PromotionLoss()
-        loss.lastEntryMilliseconds = try readIfKnown("last entry")
-        if try readBool("skipped restore") { loss.skippedRestore = try readIndex("skipped restore") }
+        loss.lastEntryMilliseconds = try readOptional("last entry") { try $0.readUInt64() }
+        loss.skippedRestore = try readOptional("skipped restore") { try $0.readIndex("skipped restore") }
         loss.bodyCount = try readUInt64()
         loss.objectCount = try readUInt64()
-        for _ in 0..<(try readCount16("objects", max: PromotionLoss.listedCountMax)) {
-            let bucket = try readPromotionText("bucket")
-            let bytes = try readBlob("key", max: ObjectKey.byteCountMax)
-            guard let key = try? ObjectKey(bytes) else { throw .invalid(field: "key") }
-            let code = try readUInt8()
-            let position = CommitPosition(index: try readUInt64(), offset: try readUInt32())
-            let kinds: [LostObject.Kind] = [
-                .version(.null), .version(.version(position)), .part(UploadID(position: position), number: try readUInt16()),
-            ]
-            guard code < kinds.count else { throw .unknownCode(field: "kind", code: UInt64(code)) }
-            loss.objects.append(
-                LostObject(
-                    bucket: bucket, key: key, kind: kinds[Int(code)], size: try readUInt64(),
-                    modifiedMilliseconds: try readUInt64()))
-        }
+        loss.objects = try readList("objects", count: .bits16, max: PromotionLoss.listedCountMax) { try $0.readLostObject() }
         return loss
+    }
+
+    private mutating func readLostObject() throws(DecodingFault) -> LostObject {
+        let bucket = try readPromotionText("bucket")
+        let bytes = try readBlob("key", max: ObjectKey.byteCountMax)
+        guard let key = try? ObjectKey(bytes) else { throw .invalid(field: "key") }
+        let code = try readUInt8()
+        let position = CommitPosition(index: try readUInt64(), offset: try readUInt32())
+        let kinds: [LostObject.Kind] = [
+            .version(.null), .version(.version(position)), .part(UploadID(position: position), number: try readUInt16()),
+        ]
+        guard code < kinds.count else { throw .unknownCode(field: "kind", code: UInt64(code)) }
+        return try LostObject(
+            bucket: bucket, key: key, kind: kinds[Int(code)], size: readUInt64(), modifiedMilliseconds: readUInt64())
     }
 
     mutating func readPromotionText(_ field: String) throws(DecodingFault) -> String {
         String(decoding: try readBlob(field, max: Self.promotionTextByteCountMax), as: UTF8.self)
-    }
-
-    private mutating func readIfKnown(_ field: String) throws(DecodingFault) -> UInt64? {
-        try readBool(field) ? try readUInt64() : nil
     }
 
     private mutating func readEnd() throws(DecodingFault) -> LogEnd {
@@ -234,6 +218,6 @@ extension BytesReader {
     }
 
     private mutating func readDeparture() throws(DecodingFault) -> Standing.Departure {
-        Standing.Departure(try readSuccession(), end: try readBool("has end") ? try readEnd() : nil, start: try readUInt64())
+        try Standing.Departure(readSuccession(), end: readOptional("has end") { try $0.readEnd() }, start: readUInt64())
     }
 }

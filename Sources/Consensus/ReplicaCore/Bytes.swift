@@ -63,21 +63,13 @@ package struct BytesReader {
     package mutating func readUInt64() throws(DecodingFault) -> UInt64 { try read(UInt64.self) }
     mutating func readUInt128() throws(DecodingFault) -> UInt128 { try read(UInt128.self) }
 
-    package mutating func readBool(_ field: String) throws(DecodingFault) -> Bool {
-        switch try readUInt8() {
-        case 0: return false
-        case 1: return true
-        case let code: throw .unknownCode(field: field, code: UInt64(code))
-        }
-    }
-
     package mutating func readBytes(_ count: Int) throws(DecodingFault) -> [UInt8] {
         let start = try skip(count)
         return Array(bytes[start..<start + count])
     }
 
     /// A count in 16 bits.
-    package mutating func readCount16(_ field: String, max: Int) throws(DecodingFault) -> Int {
+    mutating func readCount16(_ field: String, max: Int) throws(DecodingFault) -> Int {
         let count = Int(try readUInt16())
         guard count <= max else { throw .tooMany(field: field, count: count) }
         return count
@@ -181,9 +173,7 @@ extension BytesReader {
     }
 
     mutating func readMember() throws(DecodingFault) -> Member {
-        let identity = try readIdentity("member")
-        let count = Int(try readUInt8())
-        return Member(identity, address: try readBytes(count))
+        try Member(readIdentity("member"), address: readBytes(length: .bits8))
     }
 
     package mutating func readGenesis() throws(DecodingFault) -> Genesis {
@@ -219,7 +209,7 @@ extension [UInt8] {
         append(configuration.outgoingVoters)
         append(configuration.learners)
         append(configuration.learnersNext)
-        append(configuration.autoLeave ? 1 : 0)
+        appendFlag(configuration.autoLeave)
     }
 
     package mutating func append(_ identity: NodeIdentity) {
@@ -231,14 +221,10 @@ extension [UInt8] {
     mutating func append(_ member: Member) {
         precondition(member.address.count <= Member.addressByteCountMax, "an address that is too long")
         append(member.identity)
-        append(UInt8(member.address.count))
-        append(contentsOf: member.address)
+        appendBytes(member.address, length: .bits8)
     }
 
-    package mutating func append(_ members: [Member]) {
-        appendLittleEndian(UInt16(members.count))
-        for member in members { append(member) }
-    }
+    package mutating func append(_ members: [Member]) { appendList(members, count: .bits16) { $0.append($1) } }
 
     package mutating func append(_ genesis: Genesis) {
         appendLittleEndian(genesis.cluster.rawValue)

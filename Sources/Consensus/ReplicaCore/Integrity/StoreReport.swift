@@ -20,12 +20,12 @@ package struct StoreReport: Hashable, Sendable {
 
 extension [UInt8] {
     mutating func append(_ report: StoreReport) {
-        append(PeerMessage.Kind.store.rawValue)
-        append(report.isDamaged ? 1 : 0)
+        appendCode(PeerMessage.Kind.store)
+        appendFlag(report.isDamaged)
         for index in [report.soundAt, report.damagedAt, report.checkAt, report.rebuildAt] { appendLittleEndian(index.rawValue) }
-        append(report.mark == nil ? 0 : 1)
-        guard let mark = report.mark else { return }
-        for number in [mark.index.rawValue, mark.digest.low, mark.digest.high] { appendLittleEndian(number) }
+        appendOptional(report.mark) { bytes, mark in
+            for number in [mark.index.rawValue, mark.digest.low, mark.digest.high] { bytes.appendLittleEndian(number) }
+        }
     }
 }
 
@@ -37,9 +37,9 @@ extension BytesReader {
         report.damagedAt = try readIndex("damaged at")
         report.checkAt = try readIndex("check at")
         report.rebuildAt = try readIndex("rebuild at")
-        guard try readBool("mark is there") else { return report }
-        report.mark = DigestMark(
-            index: try readIndex("index"), digest: StateDigest(low: try readUInt64(), high: try readUInt64()))
+        report.mark = try readOptional("mark is there") {
+            try DigestMark(index: $0.readIndex("index"), digest: StateDigest(low: $0.readUInt64(), high: $0.readUInt64()))
+        }
         return report
     }
 }

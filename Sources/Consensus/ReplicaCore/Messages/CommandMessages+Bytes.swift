@@ -54,158 +54,114 @@ package enum CommandDoubtCode: UInt8, Sendable, CaseIterable {
 
 extension [UInt8] {
     mutating func append(_ request: CommandRequest) {
-        append(PeerMessage.Kind.command.rawValue)
-        appendLittleEndian(request.term.rawValue)
-        appendLittleEndian(request.start)
-        appendLittleEndian(request.number)
+        appendCode(PeerMessage.Kind.command, request.term.rawValue, request.start, request.number)
         switch request.command {
         case .add(let node, let address):
-            append(CommandCode.add.rawValue)
-            append(node, address)
+            appendCode(CommandCode.add, node.rawValue)
+            appendBytes(address, length: .bits8)
         case .remove(let node, let isForced):
-            append(CommandCode.remove.rawValue)
-            appendLittleEndian(node.rawValue)
-            append(isForced ? 1 : 0)
+            appendCode(CommandCode.remove, node.rawValue)
+            appendFlag(isForced)
         case .replace(let old, let new, let address):
-            append(CommandCode.replace.rawValue)
-            appendLittleEndian(old.rawValue)
-            append(new, address)
-        case .transferLeadership(let node):
-            append(CommandCode.transferLeadership.rawValue)
-            appendLittleEndian(node.rawValue)
+            appendCode(CommandCode.replace, old.rawValue, new.rawValue)
+            appendBytes(address, length: .bits8)
+        case .transferLeadership(let node): appendCode(CommandCode.transferLeadership, node.rawValue)
         case .changeAddress(let node, let address):
-            append(CommandCode.changeAddress.rawValue)
-            append(node, address)
-        case .verify: append(CommandCode.verify.rawValue)
+            appendCode(CommandCode.changeAddress, node.rawValue)
+            appendBytes(address, length: .bits8)
+        case .verify: appendCode(CommandCode.verify)
         case .changeTopology(let change):
-            append(CommandCode.changeTopology.rawValue)
+            appendCode(CommandCode.changeTopology)
             appendChange(change)
         case .setVoters(let voters):
-            append(CommandCode.setVoters.rawValue)
+            appendCode(CommandCode.setVoters)
             append(voters.sorted())
         case .switchSite(let site):
-            append(CommandCode.switchSite.rawValue)
+            appendCode(CommandCode.switchSite)
             appendText(site)
         case .join(let request):
-            append(CommandCode.join.rawValue)
+            appendCode(CommandCode.join)
             append(request)
-        case .leave(let node):
-            append(CommandCode.leave.rawValue)
-            appendLittleEndian(node.rawValue)
+        case .leave(let node): appendCode(CommandCode.leave, node.rawValue)
         case .takeSnapshot: preconditionFailure("a snapshot is taken where it is asked for")
         }
     }
 
-    private mutating func append(_ node: NodeID, _ address: [UInt8]) {
-        precondition(address.count <= Member.addressByteCountMax, "an address that is too long")
-        appendLittleEndian(node.rawValue)
-        append(UInt8(address.count))
-        append(contentsOf: address)
-    }
-
     mutating func append(_ answer: CommandAnswer) {
-        append(PeerMessage.Kind.commandAnswer.rawValue)
-        appendLittleEndian(answer.start)
-        appendLittleEndian(answer.number)
+        appendCode(PeerMessage.Kind.commandAnswer, answer.start, answer.number)
         switch answer.outcome {
-        case .done: append(CommandOutcomeCode.done.rawValue)
+        case .done: appendCode(CommandOutcomeCode.done)
         case .refused(let refusal):
-            append(CommandOutcomeCode.refused.rawValue)
+            appendCode(CommandOutcomeCode.refused)
             append(refusal)
         case .unknown(let doubt):
-            append(CommandOutcomeCode.unknown.rawValue)
-            append((doubt == .timedOut ? CommandDoubtCode.timedOut : .leadershipLost).rawValue)
+            appendCode(CommandOutcomeCode.unknown)
+            appendCode(doubt == .timedOut ? CommandDoubtCode.timedOut : CommandDoubtCode.leadershipLost)
         case .verified(let comparison):
-            append(CommandOutcomeCode.verified.rawValue)
-            appendLittleEndian(comparison.index.rawValue)
-            appendLittleEndian(UInt16(comparison.rows.count))
-            for row in comparison.rows {
-                appendLittleEndian(row.node.rawValue)
-                append(row.digest)
+            appendCode(CommandOutcomeCode.verified, comparison.index.rawValue)
+            appendList(comparison.rows, count: .bits16) { bytes, row in
+                bytes.appendLittleEndian(row.node.rawValue)
+                bytes.append(row.digest)
             }
         case .joined(let grant):
-            append(CommandOutcomeCode.joined.rawValue)
+            appendCode(CommandOutcomeCode.joined)
             append(grant)
         case .snapshot: preconditionFailure("a snapshot is taken where it is asked for")
         }
     }
 
     private mutating func append(_ refusal: CommandRefusal) {
-        func code(_ code: CommandRefusalCode) { append(code.rawValue) }
+        typealias Code = CommandRefusalCode
         switch refusal {
-        case .notLeader(let leader):
-            code(.notLeader)
-            appendLittleEndian(leader?.rawValue ?? 0)
-        case .busy: code(.busy)
-        case .alreadyVoter(let node):
-            code(.alreadyVoter)
-            appendLittleEndian(node.rawValue)
-        case .notMember(let node):
-            code(.notMember)
-            appendLittleEndian(node.rawValue)
+        case .notLeader(let leader): appendCode(Code.notLeader, leader?.rawValue ?? 0)
+        case .busy: appendCode(Code.busy)
+        case .alreadyVoter(let node): appendCode(Code.alreadyVoter, node.rawValue)
+        case .notMember(let node): appendCode(Code.notMember, node.rawValue)
         case .identityTaken(let node, let incarnation):
-            code(.identityTaken)
+            appendCode(Code.identityTaken)
             append(NodeIdentity(node, incarnation))
-        case .notEmpty(let node):
-            code(.notEmpty)
-            appendLittleEndian(node.rawValue)
-        case .outdated(let node):
-            code(.outdated)
-            appendLittleEndian(node.rawValue)
-        case .unreachable(let node):
-            code(.unreachable)
-            appendLittleEndian(node.rawValue)
+        case .notEmpty(let node): appendCode(Code.notEmpty, node.rawValue)
+        case .outdated(let node): appendCode(Code.outdated, node.rawValue)
+        case .unreachable(let node): appendCode(Code.unreachable, node.rawValue)
         case .unsupportedVersion(let node, let version):
-            code(.unsupportedVersion)
-            appendLittleEndian(node.rawValue)
+            appendCode(Code.unsupportedVersion, node.rawValue)
             appendLittleEndian(version.rawValue)
-        case .didNotCatchUp(let node, let behind):
-            code(.didNotCatchUp)
-            appendLittleEndian(node.rawValue)
-            appendLittleEndian(UInt64(clamping: behind))
-        case .bodiesLacking(let count):
-            code(.bodiesLacking)
-            appendLittleEndian(count ?? .max)
+        case .didNotCatchUp(let node, let behind): appendCode(Code.didNotCatchUp, node.rawValue, UInt64(clamping: behind))
+        case .bodiesLacking(let count): appendCode(Code.bodiesLacking, count ?? .max)
         case .change(.losesQuorum(let active, let needed)):
-            code(.losesQuorum)
+            appendCode(Code.losesQuorum)
             appendLittleEndian(UInt32(clamping: active))
             appendLittleEndian(UInt32(clamping: needed))
-        case .transfer(.notVoter(let node)):
-            code(.notVoter)
-            appendLittleEndian(node.rawValue)
-        case .transfer(.inactive(let node)):
-            code(.inactive)
-            appendLittleEndian(node.rawValue)
-        case .notTakenOver: code(.notTakenOver)
-        case .tooManyMembers: code(.tooManyMembers)
-        case .invalidAddress: code(.invalidAddress)
+        case .transfer(.notVoter(let node)): appendCode(Code.notVoter, node.rawValue)
+        case .transfer(.inactive(let node)): appendCode(Code.inactive, node.rawValue)
+        case .notTakenOver: appendCode(Code.notTakenOver)
+        case .tooManyMembers: appendCode(Code.tooManyMembers)
+        case .invalidAddress: appendCode(Code.invalidAddress)
         case .other(let text):
-            code(.other)
+            appendCode(Code.other)
             appendText(text)
         case .topology(let refusal):
-            code(.topology)
-            append(refusal.kind.rawValue)
+            appendCode(Code.topology)
+            appendCode(refusal.kind)
             appendText(refusal.description)
         case .change, .transfer, .snapshotFailed, .stopped: preconditionFailure("a refusal that is not for peers")
         }
     }
 
     mutating func append(_ request: DigestRequest) {
-        append(PeerMessage.Kind.digestRequest.rawValue)
-        appendLittleEndian(request.index.rawValue)
+        appendCode(PeerMessage.Kind.digestRequest, request.index.rawValue)
     }
 
     mutating func append(_ answer: DigestAnswer) {
-        append(PeerMessage.Kind.digestAnswer.rawValue)
-        appendLittleEndian(answer.index.rawValue)
+        appendCode(PeerMessage.Kind.digestAnswer, answer.index.rawValue)
         append(answer.digest)
     }
 
     private mutating func append(_ digest: StateDigest?) {
-        append(digest == nil ? 0 : 1)
-        guard let digest else { return }
-        appendLittleEndian(digest.low)
-        appendLittleEndian(digest.high)
+        appendOptional(digest) { bytes, digest in
+            bytes.appendLittleEndian(digest.low)
+            bytes.appendLittleEndian(digest.high)
+        }
     }
 }
 
@@ -218,11 +174,12 @@ extension BytesReader {
     private mutating func readOperatorCommand() throws(DecodingFault) -> OperatorCommand {
         let code: CommandCode = try readCode("command")
         switch code {
-        case .add: return .add(try readNode("node"), address: try readAddress())
+        case .add: return .add(try readNode("node"), address: try readBytes(length: .bits8))
         case .remove: return .remove(try readNode("node"), isForced: try readBool("force"))
-        case .replace: return .replace(try readNode("node"), with: try readNode("new node"), address: try readAddress())
+        case .replace:
+            return .replace(try readNode("node"), with: try readNode("new node"), address: try readBytes(length: .bits8))
         case .transferLeadership: return .transferLeadership(to: try readNode("node"))
-        case .changeAddress: return .changeAddress(try readNode("node"), address: try readAddress())
+        case .changeAddress: return .changeAddress(try readNode("node"), address: try readBytes(length: .bits8))
         case .verify: return .verify
         case .changeTopology: return .changeTopology(try readTopologyChange())
         case .setVoters: return .setVoters(try readNodes("voters", max: Plan.voterCountMax))
@@ -231,8 +188,6 @@ extension BytesReader {
         case .leave: return .leave(try readNode("node"))
         }
     }
-
-    private mutating func readAddress() throws(DecodingFault) -> [UInt8] { try readBytes(Int(try readUInt8())) }
 
     mutating func readCommandAnswer() throws(DecodingFault) -> CommandAnswer {
         CommandAnswer(start: try readUInt64(), number: try readUInt64(), outcome: try readCommandOutcome())
@@ -298,7 +253,6 @@ extension BytesReader {
     }
 
     private mutating func readDigest() throws(DecodingFault) -> StateDigest? {
-        guard try readBool("digest is there") else { return nil }
-        return StateDigest(low: try readUInt64(), high: try readUInt64())
+        try readOptional("digest is there") { try StateDigest(low: $0.readUInt64(), high: $0.readUInt64()) }
     }
 }

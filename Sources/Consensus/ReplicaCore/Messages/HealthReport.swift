@@ -44,20 +44,13 @@ package struct HealthReport: Hashable, Sendable {
 
 extension [UInt8] {
     mutating func append(_ report: HealthReport) {
-        append(PeerMessage.Kind.health.rawValue)
-        appendLittleEndian(report.process)
-        appendLittleEndian(report.start)
-        appendLittleEndian(report.lastIndexAtStart.rawValue)
-        appendLittleEndian(report.held.rawValue)
-        for address in [report.configuredAddress, report.recordedAddressAtStart] {
-            precondition(address.count <= Member.addressByteCountMax, "an address that is too long")
-            append(UInt8(address.count))
-            append(contentsOf: address)
-        }
-        appendLittleEndian(UInt16(report.findings.count))
-        for finding in report.findings {
-            appendLittleEndian(finding.node.rawValue)
-            appendLittleEndian(finding.problems.rawValue)
+        appendCode(
+            PeerMessage.Kind.health, report.process, report.start, report.lastIndexAtStart.rawValue, report.held.rawValue)
+        appendBytes(report.configuredAddress, length: .bits8)
+        appendBytes(report.recordedAddressAtStart, length: .bits8)
+        appendList(report.findings, count: .bits16) { bytes, finding in
+            bytes.appendLittleEndian(finding.node.rawValue)
+            bytes.appendLittleEndian(finding.problems.rawValue)
         }
     }
 }
@@ -67,11 +60,10 @@ extension BytesReader {
         var report = HealthReport(
             process: try readUInt64(), start: try readUInt64(), lastIndexAtStart: try readIndex("last index"),
             held: try readIndex("held"))
-        report.configuredAddress = try readBytes(Int(try readUInt8()))
-        report.recordedAddressAtStart = try readBytes(Int(try readUInt8()))
-        let count = try readCount16("findings", max: MembershipLimits.listCountMax)
-        for _ in 0..<count {
-            report.findings.append(HealthReport.Finding(try readNode("finding"), NodeProblems(rawValue: try readUInt32())))
+        report.configuredAddress = try readBytes(length: .bits8)
+        report.recordedAddressAtStart = try readBytes(length: .bits8)
+        report.findings = try readList("findings", count: .bits16, max: MembershipLimits.listCountMax) {
+            try HealthReport.Finding($0.readNode("finding"), NodeProblems(rawValue: $0.readUInt32()))
         }
         return report
     }

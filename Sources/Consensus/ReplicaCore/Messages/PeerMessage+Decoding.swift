@@ -77,13 +77,6 @@ extension BytesReader {
         return NodeStatus(version: version, applied: applied, isEmpty: isEmpty, bodies: bodies)
     }
 
-    /// One byte that is the raw value of a case.
-    package mutating func readCode<Code: RawRepresentable<UInt8>>(_ field: String) throws(DecodingFault) -> Code {
-        let code = try readUInt8()
-        guard let value = Code(rawValue: code) else { throw .unknownCode(field: field, code: UInt64(code)) }
-        return value
-    }
-
     /// 0 unless it is there.
     mutating func readOptional(_ field: String, isThere: Bool) throws(DecodingFault) -> UInt64? {
         let value = try readUInt64()

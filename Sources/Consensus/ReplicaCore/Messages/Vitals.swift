@@ -42,7 +42,7 @@ extension [UInt8] {
         appendLittleEndian(vitals.timings.fsyncMicroseconds ?? UInt32.max)
         appendLittleEndian(vitals.timings.loopDelayMicroseconds ?? UInt32.max)
         appendLittleEndian(vitals.lagMilliseconds ?? UInt64.max)
-        append(vitals.isReady ? 1 : 0)
+        appendFlag(vitals.isReady)
     }
 }
 

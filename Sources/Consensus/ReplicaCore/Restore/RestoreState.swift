@@ -52,8 +52,7 @@ package struct RestoreState: Hashable, Sendable {
             bytes.append(preparation.session)
         }
         bytes.appendLittleEndian(settled.rawValue)
-        bytes.appendLittleEndian(UInt16(unsettled.count))
-        for restore in unsettled {
+        bytes.appendList(unsettled, count: .bits16) { bytes, restore in
             bytes.appendLittleEndian(restore.index.rawValue)
             bytes.append(restore.file)
         }

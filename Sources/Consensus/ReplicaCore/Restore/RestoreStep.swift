@@ -91,8 +91,7 @@ extension RestoreStep {
             bytes.appendLittleEndian(replacement.index.rawValue)
             bytes.appendLittleEndian(replacement.digest.low)
             bytes.appendLittleEndian(replacement.digest.high)
-            bytes.appendLittleEndian(UInt16(replacement.holders.count))
-            for list in replacement.holders { bytes.append(list) }
+            bytes.appendList(replacement.holders, count: .bits16) { $0.append($1) }
         }
         return bytes
     }
@@ -111,9 +110,9 @@ extension RestoreStep {
             let index = try reader.readIndex("index")
             let low = try reader.readUInt64()
             let digest = StateDigest(low: low, high: try reader.readUInt64())
-            let count = try reader.readCount16("holders", max: StateReplacement.holderListCountMax)
-            var holders: [[NodeID]] = []
-            for _ in 0..<count { holders.append(try reader.readNodes("holders", max: MembershipLimits.listCountMax)) }
+            let holders = try reader.readList("holders", count: .bits16, max: StateReplacement.holderListCountMax) {
+                try $0.readNodes("holders", max: MembershipLimits.listCountMax)
+            }
             self = .replace(
                 StateReplacement(
                     restore: restore, file: file, holders: holders, snapshot: snapshot, index: index, digest: digest))

@@ -10,7 +10,7 @@ extension Topology {
         if hasEpoch {
             topology.epoch = try reader.readEpoch()
             guard topology.epoch != .zero else { throw .invalid(field: "epoch") }
-            if try reader.readBool("has origin") { topology.origin = ClusterID(try reader.readUInt64()) }
+            topology.origin = try reader.readOptional("has origin") { try ClusterID($0.readUInt64()) }
             topology.returnable = try reader.readMembers(max: MembershipLimits.listCountMax)
         }
         try reader.expectEnd()
@@ -24,39 +24,35 @@ extension BytesReader {
         var topology = Topology()
         topology.plan = try readPlan()
         topology.pausedUntil = try readUInt64()
-        topology.profiles = try readMap("profiles", max: nodeCountMax) { (reader: inout BytesReader) throws(DecodingFault) in
-            try (reader.readNode("node"), reader.readProfile())
+        topology.profiles = try readMap("profiles", count: .bits16, max: nodeCountMax) {
+            try ($0.readNode("node"), $0.readProfile())
         }
-        for _ in 0..<(try readCount16("tokens", max: Topology.tokenCountMax)) { topology.tokens.append(try readToken()) }
-        if try readBool("has slow mark") {
-            topology.slowMark = try SlowMark(node: readNode("node"), until: readUInt64(), milliseconds: readUInt64())
+        topology.tokens = try readList("tokens", count: .bits16, max: Topology.tokenCountMax) { try $0.readToken() }
+        topology.slowMark = try readOptional("has slow mark") {
+            try SlowMark(node: $0.readNode("node"), until: $0.readUInt64(), milliseconds: $0.readUInt64())
         }
-        topology.drains = try readMap("drains", max: nodeCountMax) { (reader: inout BytesReader) throws(DecodingFault) in
-            try (reader.readNode("node"), reader.readUInt64())
+        topology.drains = try readMap("drains", count: .bits16, max: nodeCountMax) {
+            try ($0.readNode("node"), $0.readUInt64())
         }
-        topology.tenantWeights = try readMap("tenants", max: Topology.tenantCountMax) {
-            (reader: inout BytesReader) throws(DecodingFault) in
-            try (reader.readText("tenant"), reader.readUInt32())
+        topology.tenantWeights = try readMap("tenants", count: .bits16, max: Topology.tenantCountMax) {
+            try ($0.readText("tenant"), $0.readUInt32())
         }
-        for _ in 0..<(try readCount16("decisions", max: Topology.decisionCountMax)) {
-            topology.decisions.append(try readDecision())
-        }
-        if try readBool("has replaced") { topology.replacedAt = try readUInt64() }
+        topology.decisions = try readList("decisions", count: .bits16, max: Topology.decisionCountMax) { try $0.readDecision() }
+        topology.replacedAt = try readOptional("has replaced") { try $0.readUInt64() }
         topology.areVotersChosen = try readBool("voters are chosen")
         for _ in 0..<(try readCount16("assigned ids", max: Topology.rangeCountMax)) {
             let (first, last) = try (readUInt64(), readUInt64())
             guard first <= last, first > topology.assigned.last?.upperBound ?? 0 else { throw .invalid(field: "assigned ids") }
             topology.assigned.append(first...last)
         }
-        for _ in 0..<(try readCount16("predecessors", max: Topology.predecessorCountMax)) {
-            let predecessor = try Predecessor(
-                cluster: ClusterID(readUInt64()), members: readMembers(max: nodeCountMax), forkIndex: readIndex("fork"),
-                forkTerm: readTerm(), committedIndex: readIndex("committed"))
-            topology.predecessors.append(predecessor)
+        topology.predecessors = try readList("predecessors", count: .bits16, max: Topology.predecessorCountMax) {
+            try Predecessor(
+                cluster: ClusterID($0.readUInt64()), members: $0.readMembers(max: nodeCountMax),
+                forkIndex: $0.readIndex("fork"), forkTerm: $0.readTerm(), committedIndex: $0.readIndex("committed"))
         }
         topology.pendingVoters = try readNodes("pending voters", max: nodeCountMax)
-        for _ in 0..<(try readCount16("abandoned", max: Topology.predecessorCountMax)) {
-            topology.abandoned.append(ClusterID(try readUInt64()))
+        topology.abandoned = try readList("abandoned", count: .bits16, max: Topology.predecessorCountMax) {
+            try ClusterID($0.readUInt64())
         }
         return topology
     }
@@ -67,25 +63,8 @@ extension BytesReader {
         return text
     }
 
-    /// Ascending by key, each once.
-    private mutating func readMap<Key: Hashable & Comparable, Value>(
-        _ field: String, max: Int, _ readPair: (inout BytesReader) throws(DecodingFault) -> (Key, Value)
-    ) throws(DecodingFault) -> [Key: Value] {
-        var map: [Key: Value] = [:]
-        var last: Key?
-        for _ in 0..<(try readCount16(field, max: max)) {
-            let (key, value) = try readPair(&self)
-            if let last, last >= key { throw .invalid(field: field) }
-            last = key
-            map[key] = value
-        }
-        return map
-    }
-
     private mutating func readSites() throws(DecodingFault) -> [String] {
-        var sites: [String] = []
-        for _ in 0..<(try readCount16("sites", max: MembershipLimits.listCountMax)) { sites.append(try readText("site")) }
-        return sites
+        try readList("sites", count: .bits16, max: MembershipLimits.listCountMax) { try $0.readText("site") }
     }
 
     mutating func readProfile() throws(DecodingFault) -> MemberProfile {
@@ -96,9 +75,8 @@ extension BytesReader {
 
     private mutating func readPlan() throws(DecodingFault) -> Plan? {
         guard try readBool("has plan") else { return nil }
-        let voters: [String: Int] = try readMap("voters", max: Plan.voterCountMax) {
-            (reader: inout BytesReader) throws(DecodingFault) in
-            try (reader.readText("site"), Int(reader.readUInt8()))
+        let voters: [String: Int] = try readMap("voters", count: .bits16, max: Plan.voterCountMax) {
+            try ($0.readText("site"), Int($0.readUInt8()))
         }
         var plan = Plan(voters: voters, leaderSites: try readSites())
         (plan.replaceAfter, plan.reapAfter, plan.reapReadersAfter) = try (readUInt64(), readUInt64(), readUInt64())
@@ -109,8 +87,8 @@ extension BytesReader {
 
     private mutating func readToken() throws(DecodingFault) -> JoinToken {
         var token = try JoinToken(hash: readBytes(JoinToken.hashByteCount), role: readCode("role"))
-        if try readBool("has site") { token.site = try readText("site") }
-        if try readBool("has limit") { token.nodeCountMax = Int(try readUInt32()) }
+        token.site = try readOptional("has site") { try $0.readText("site") }
+        token.nodeCountMax = try readOptional("has limit") { try Int($0.readUInt32()) }
         token.expiresAt = try readUInt64()
         token.isRevoked = try readBool("is revoked")
         token.nodes = try readNodes("nodes", max: MembershipLimits.listCountMax)
@@ -125,8 +103,8 @@ extension BytesReader {
 
     mutating func readTopologyUpdate() throws(DecodingFault) -> TopologyUpdate {
         var update = TopologyUpdate([], at: try readUInt64())
-        for _ in 0..<(try readCount16("changes", max: TopologyUpdate.changeCountMax)) {
-            update.changes.append(try readTopologyChange())
+        update.changes = try readList("changes", count: .bits16, max: TopologyUpdate.changeCountMax) {
+            try $0.readTopologyChange()
         }
         return update
     }
@@ -142,7 +120,8 @@ extension BytesReader {
         case .revokeToken: return try .revokeToken(id: readText("token"))
         case .drain: return try .drain(readNode("node"), start: readUInt64())
         case .undrain: return try .undrain(readNode("node"))
-        case .setTenantWeight: return try .setTenantWeight(readText("tenant"), readBool("has weight") ? readUInt32() : nil)
+        case .setTenantWeight:
+            return try .setTenantWeight(readText("tenant"), readOptional("has weight") { try $0.readUInt32() })
         case .setProfile: return try .setProfile(readNode("node"), readProfile())
         case .markSlow: return try .markSlow(readNode("node"), milliseconds: readUInt64())
         case .record: return try .record(readDecision())
@@ -159,12 +138,12 @@ extension BytesReader {
     mutating func readJoinRequest() throws(DecodingFault) -> JoinRequest {
         let hash = try readBytes(JoinToken.hashByteCount)
         var request = try JoinRequest(
-            tokenHash: hash, incarnation: Incarnation(readUInt64()), address: readBytes(Int(readUInt8())))
-        if try readBool("has site") { request.site = try readText("site") }
+            tokenHash: hash, incarnation: Incarnation(readUInt64()), address: readBytes(length: .bits8))
+        request.site = try readOptional("has site") { try $0.readText("site") }
         request.zone = try readText("zone")
         request.version = ClusterVersion(try readUInt32())
-        if try readBool("has node") { request.node = try readNode("node") }
-        if try readBool("has cluster") { request.cluster = ClusterID(try readUInt64()) }
+        request.node = try readOptional("has node") { try $0.readNode("node") }
+        request.cluster = try readOptional("has cluster") { try ClusterID($0.readUInt64()) }
         return request
     }
 

@@ -48,9 +48,7 @@ struct SnapshotManifest: Hashable, Sendable {
         bytes.append(genesis)
         bytes.appendLittleEndian(UInt32(files.count))
         for file in files {
-            let name = Array(file.name.text.utf8)
-            bytes.append(UInt8(name.count))
-            bytes.append(contentsOf: name)
+            bytes.appendBytes(Array(file.name.text.utf8), length: .bits8)
             bytes.appendLittleEndian(file.byteCount)
             bytes.appendLittleEndian(file.checksum)
         }
@@ -99,8 +97,7 @@ struct SnapshotManifest: Hashable, Sendable {
         files.reserveCapacity(count)
         var sum: UInt64 = 0
         for _ in 0..<count {
-            let nameByteCount = Int(try reader.readUInt8())
-            guard let name = RocksDBFileName(utf8: try reader.readBytes(nameByteCount)) else {
+            guard let name = RocksDBFileName(utf8: try reader.readBytes(length: .bits8)) else {
                 throw .invalid(field: "file name")
             }
             if let last = files.last, last.name >= name { throw .invalid(field: "order of file names") }

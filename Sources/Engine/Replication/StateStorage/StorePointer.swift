@@ -54,9 +54,7 @@ struct StorePointer: Hashable, Sendable {
         bytes.appendLittleEndian(Self.layoutVersion)
         bytes.appendLittleEndian(index.rawValue)
         bytes.appendLittleEndian(term.rawValue)
-        let name = Array(directoryName.utf8)
-        bytes.append(UInt8(name.count))
-        bytes.append(contentsOf: name)
+        bytes.appendBytes(Array(directoryName.utf8), length: .bits8)
         bytes.appendLittleEndian(bytes.checksum)
         return bytes
     }
@@ -68,8 +66,7 @@ struct StorePointer: Hashable, Sendable {
         let version = try reader.readUInt32()
         guard version == Self.layoutVersion else { throw .unknownCode(field: "layout version", code: UInt64(version)) }
         let (index, term) = (try reader.readIndex("index"), try reader.readTerm())
-        let nameByteCount = Int(try reader.readUInt8())
-        let name = String(decoding: try reader.readBytes(nameByteCount), as: UTF8.self)
+        let name = String(decoding: try reader.readBytes(length: .bits8), as: UTF8.self)
         guard try reader.readUInt32() == content.checksum else {
             throw .invalid(field: "checksum")
         }

@@ -25,7 +25,7 @@ package struct MetadataUse: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         bytes.appendLittleEndian(epoch)
         bytes.appendLittleEndian(Int64(growth))
-        bytes.appendField(inherited)
+        bytes.appendOptional(inherited)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

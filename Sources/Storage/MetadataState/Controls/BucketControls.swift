@@ -24,11 +24,11 @@ package struct BucketControls: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(hasLock)
-        bytes.appendField(defaultRetention)
-        bytes.appendField(hasLifecycle)
-        bytes.appendField(hasQuota)
-        bytes.appendField(hasAccountQuota)
+        bytes.appendFlag(hasLock)
+        bytes.appendOptional(defaultRetention)
+        bytes.appendFlag(hasLifecycle)
+        bytes.appendFlag(hasQuota)
+        bytes.appendFlag(hasAccountQuota)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

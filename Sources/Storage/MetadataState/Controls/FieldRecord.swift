@@ -32,33 +32,16 @@ extension FieldRecord {
 }
 
 extension [UInt8] {
-    mutating func appendField(_ flag: Bool) { append(flag ? 1 : 0) }
-
-    mutating func appendField(_ number: UInt64?) {
-        appendField(number != nil)
-        if let number { appendLittleEndian(number) }
-    }
-
-    mutating func appendField(_ field: [UInt8]) {
-        appendLittleEndian(UInt32(field.count))
-        append(copying: field.span)
-    }
+    mutating func appendField(_ field: [UInt8]) { appendBytes(field, length: .bits32) }
 
     mutating func appendField(_ text: String) {
         appendLittleEndian(UInt32(text.utf8.count))
         append(copying: text)
     }
 
-    mutating func appendField(_ record: (some FieldRecord)?) {
-        guard let record else { return append(0) }
-        append(1)
-        record.append(to: &self)
-    }
+    package mutating func appendOptional(_ record: (some FieldRecord)?) { appendOptional(record) { $1.append(to: &$0) } }
 
-    mutating func appendList(_ records: [some FieldRecord]) {
-        appendLittleEndian(UInt32(records.count))
-        for record in records { record.append(to: &self) }
-    }
+    mutating func appendList(_ records: [some FieldRecord]) { appendList(records, count: .bits32) { $1.append(to: &$0) } }
 }
 
 extension RecordReader {

@@ -37,7 +37,7 @@ package struct LifecycleConfiguration: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.appendList(rules)
-        bytes.appendField(variesMinimumSize)
+        bytes.appendFlag(variesMinimumSize)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

@@ -106,7 +106,7 @@ package struct LifecycleProgress: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         bytes.appendField(bucket)
         place.append(to: &bytes)
-        bytes.appendField(finishedMilliseconds)
+        bytes.appendOptional(finishedMilliseconds)
         totals.append(to: &bytes)
     }
 
@@ -129,7 +129,7 @@ package struct LifecycleState: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(isPaused)
+        bytes.appendFlag(isPaused)
         totals.append(to: &bytes)
     }
 

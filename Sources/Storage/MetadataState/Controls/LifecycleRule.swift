@@ -30,11 +30,11 @@ package struct LifecycleFilter: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.append(form.rawValue)
-        bytes.appendField(hasPrefix)
+        bytes.appendFlag(hasPrefix)
         bytes.appendField(prefix)
         bytes.appendList(tags)
-        bytes.appendField(sizeGreaterThan)
-        bytes.appendField(sizeLessThan)
+        bytes.appendOptional(sizeGreaterThan)
+        bytes.appendOptional(sizeLessThan)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -79,7 +79,7 @@ package struct LifecycleTransition: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         bytes.append(kind.rawValue)
         bytes.appendLittleEndian(value)
-        bytes.appendField(newerVersionCount)
+        bytes.appendOptional(newerVersionCount)
         bytes.appendField(storageClass)
     }
 
@@ -143,12 +143,12 @@ package struct LifecycleRule: FieldRecord {
         bytes.appendField(id)
         bytes.append((isEnabled ? 1 : 0) | (transitions.isEmpty ? 0 : 2))
         filter.append(to: &bytes)
-        bytes.appendField(expirationDays)
-        bytes.appendField(expirationDateMilliseconds)
+        bytes.appendOptional(expirationDays)
+        bytes.appendOptional(expirationDateMilliseconds)
         bytes.append(expiredMarkers.rawValue)
-        bytes.appendField(noncurrentDays)
-        bytes.appendField(newerNoncurrentVersions)
-        bytes.appendField(abortUploadDays)
+        bytes.appendOptional(noncurrentDays)
+        bytes.appendOptional(newerNoncurrentVersions)
+        bytes.appendOptional(abortUploadDays)
         if !transitions.isEmpty { bytes.appendList(transitions) }
     }
 

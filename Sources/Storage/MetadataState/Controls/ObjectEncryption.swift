@@ -75,8 +75,8 @@ package struct ObjectEncryption: FieldRecord {
         key.append(to: &bytes)
         bytes.appendField(keyID)
         bytes.appendField(context)
-        bytes.appendField(usesBucketKey)
-        bytes.appendField(maskedChecksum)
+        bytes.appendFlag(usesBucketKey)
+        bytes.appendOptional(maskedChecksum)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -135,8 +135,8 @@ package struct BucketEncryption: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(byDefault)
-        bytes.appendField(usesBucketKey)
+        bytes.appendOptional(byDefault)
+        bytes.appendFlag(usesBucketKey)
         bytes.append(blocks.rawValue)
     }
 

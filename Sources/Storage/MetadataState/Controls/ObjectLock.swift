@@ -66,7 +66,7 @@ package struct ObjectLock: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(retention)
+        bytes.appendOptional(retention)
         bytes.append(legalHold.rawValue)
     }
 
@@ -99,7 +99,7 @@ package struct LockRelease: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.appendLittleEndian(passedMilliseconds)
-        bytes.appendField(bypassesGovernance)
+        bytes.appendFlag(bypassesGovernance)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -127,7 +127,7 @@ package struct DefaultRetention: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         bytes.append(mode.rawValue)
         bytes.appendLittleEndian(count)
-        bytes.appendField(isInYears)
+        bytes.appendFlag(isInYears)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

@@ -16,8 +16,8 @@ package final class ObjectProtection: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         lock.append(to: &bytes)
-        bytes.appendField(encryption)
-        bytes.appendField(originalMilliseconds)
+        bytes.appendOptional(encryption)
+        bytes.appendOptional(originalMilliseconds)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

@@ -12,8 +12,8 @@ package struct Quota: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(byteCountMax)
-        bytes.appendField(objectCountMax)
+        bytes.appendOptional(byteCountMax)
+        bytes.appendOptional(objectCountMax)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -44,7 +44,7 @@ package struct QuotaRecord: FieldRecord {
         bytes.appendLittleEndian(byteCount)
         bytes.appendLittleEndian(objectCount)
         guard hasAllowanceFields else { return }
-        bytes.appendField(quota.metadataByteCountMax)
+        bytes.appendOptional(quota.metadataByteCountMax)
         metadata.append(to: &bytes)
     }
 

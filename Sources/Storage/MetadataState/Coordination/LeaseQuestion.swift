@@ -12,7 +12,7 @@ package struct LeaseQuestion: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(renews)
+        bytes.appendFlag(renews)
         bytes.appendList(leases)
     }
 

@@ -15,13 +15,13 @@ extension MetadataReply: FieldRecord {
             bytes.appendLittleEndian(put.etag.partCount)
             bytes.appendLittleEndian(put.size)
             bytes.appendLittleEndian(put.lastModifiedMilliseconds)
-            bytes.appendField(put.checksum)
+            bytes.appendOptional(put.checksum)
             bytes.append(put.bucketVersioning.rawValue)
             bytes.appendLittleEndian(put.revision)
         case .deleted(let deleted):
             bytes.append(Code.deleted.rawValue)
-            bytes.appendField(deleted.versionID)
-            bytes.appendField(deleted.isDeleteMarker)
+            bytes.appendOptional(deleted.versionID)
+            bytes.appendFlag(deleted.isDeleteMarker)
             bytes.appendLittleEndian(deleted.revision)
         case .uploadCreated(let upload):
             bytes.append(Code.uploadCreated.rawValue)
@@ -31,7 +31,7 @@ extension MetadataReply: FieldRecord {
             bytes.appendLittleEndian(number)
         case .read(let result):
             bytes.append(Code.read.rawValue)
-            bytes.appendField(result)
+            bytes.appendOptional(result)
         }
     }
 
@@ -72,7 +72,7 @@ extension CommitPosition: FieldRecord {
 
 extension ObjectVersionID: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
-        if case .version(let position) = self { bytes.appendField(position) } else { bytes.append(0) }
+        if case .version(let position) = self { bytes.appendOptional(position) } else { bytes.append(0) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

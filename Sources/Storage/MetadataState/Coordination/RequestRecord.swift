@@ -101,7 +101,7 @@ package struct ReadResult: FieldRecord {
         bytes.append(versioning.rawValue)
         bytes.appendField(versionKey)
         bytes.appendField(record)
-        bytes.appendField(hasBody)
+        bytes.appendFlag(hasBody)
         bytes.appendField(manifest)
         bytes.appendField(body)
     }

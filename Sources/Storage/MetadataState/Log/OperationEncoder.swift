@@ -87,7 +87,7 @@ struct OperationEncoder: RequestVisitor {
 
     mutating func write(list: [some FieldRecord]) { bytes.appendList(list) }
 
-    mutating func write(optional record: (some FieldRecord)?) { bytes.appendField(record) }
+    mutating func write(optional record: (some FieldRecord)?) { bytes.appendOptional(record) }
 
     mutating func write(_ upload: MultipartUploadReference) {
         write(upload.bucket)

@@ -9,8 +9,7 @@ package enum BodyPlace: FieldRecord {
     package var store: String? { if case .store(let name) = self { name } else { nil } }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendField(store != nil)
-        if let store { bytes.appendField(store) }
+        bytes.appendOptional(store) { $0.appendField($1) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -31,8 +30,8 @@ package struct BucketPlacement: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.appendField(bucket)
-        bytes.appendField(place)
-        bytes.appendField(job)
+        bytes.appendOptional(place)
+        bytes.appendOptional(job)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -58,9 +57,9 @@ package struct MoveJob: FieldRecord {
 
     package func append(to bytes: inout [UInt8]) {
         target.append(to: &bytes)
-        bytes.appendField(source)
+        bytes.appendOptional(source)
         queued.append(to: &bytes)
-        bytes.appendField(hasPassedUploads)
+        bytes.appendFlag(hasPassedUploads)
         bytes.appendField(cursor)
         if partNumber != 0 { bytes.appendLittleEndian(partNumber) }
     }

@@ -114,7 +114,7 @@ package struct CopyRecord: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         copy.append(to: &bytes)
         bytes.append(phase.rawValue)
-        bytes.appendField(isWhole)
+        bytes.appendFlag(isWhole)
         bytes.appendLittleEndian(length)
         bytes.appendLittleEndian(milliseconds)
         bytes.appendLittleEndian(release)

@@ -146,9 +146,8 @@ package struct CollectionRecord: FieldRecord {
         if owing != 0 { bytes.appendList(owedClaims) }
         guard isExtended else { return }
         for number in [confirmedRound, stamp?.number ?? 0, stamp?.token ?? 0] { bytes.appendLittleEndian(number) }
-        bytes.appendField(stamp?.formerLineage != nil)
-        stamp?.formerLineage?.append(to: &bytes)
-        bytes.appendField(isStampWanted)
+        bytes.appendOptional(stamp?.formerLineage)
+        bytes.appendFlag(isStampWanted)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -196,7 +195,7 @@ package struct OtherLineage: FieldRecord {
         id.append(to: &bytes)
         bytes.appendLittleEndian(forkIndex)
         bytes.append(phase.rawValue)
-        bytes.appendField(finalRound)
+        bytes.appendOptional(finalRound)
         bytes.appendLittleEndian(adoptionIndex)
         bytes.appendLittleEndian(adoptionMilliseconds)
     }

@@ -53,7 +53,7 @@ package struct PartTask: FieldRecord {
         bytes.appendField(key)
         bytes.appendLittleEndian(nextNumber)
         bytes.appendField(kept.bits)
-        bytes.appendField(move)
+        bytes.appendOptional(move)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

@@ -201,7 +201,7 @@ package struct BodyReference: Hashable, Sendable {
         var bytes: [UInt8] = [Self.layoutVersion]
         if let copy {
             bytes = [Self.outsideLayoutVersion]
-            bytes.appendField(isLocal)
+            bytes.appendFlag(isLocal)
             copy.append(to: &bytes)
         }
         let key: [UInt8]
