@@ -192,11 +192,10 @@ let package = Package(
             [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
-                "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "Maintenance", "MetadataState", "Migration",
-                "Notifications", "OpenID", "PeerTransport", "PromotionCore", "Raft", "ReplicaCore", "Replication",
-                "RustFSMetadata", "S3API", "S3Requests", "SavedFiles", "ServerSettings", "SharedOperations", "Telemetry",
-                "TextFormats", "WebConsole", "ArgumentParser", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix",
-                "NIOSSL", "ServiceLifecycle", "UnixSignals",
+                "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
+                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles",
+                "ServerSettings", "SharedOperations", "Telemetry", "TextFormats", "WebConsole", "ArgumentParser", "Logging",
+                "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
 

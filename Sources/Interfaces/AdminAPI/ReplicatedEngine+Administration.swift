@@ -2,6 +2,7 @@ package import AdminDocuments
 import BodyReplication
 import Engines
 import MetadataState
+import PromotionCore
 package import Raft
 package import ReplicaCore
 package import Replication
