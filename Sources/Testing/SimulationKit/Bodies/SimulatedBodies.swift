@@ -1,147 +1,246 @@
 import BodyCore
 import BodyIdentity
 import BodyReplication
-import NIOCore
+import InMemoryStorage
+import KeyValueStore
+import MetadataState
 import Raft
 import ReplicaCore
 
-/// A body's file on a simulated disk. It is there whole, durably, or not at all: what is half written is gone with its process.
-struct BodyFile: Hashable {
-    var length: UInt64
-    /// Some of its bytes have rotted; whoever reads it finds out.
-    var isDamaged = false
-}
+/// Large bodies: their files on each node's disk, their way between the nodes, and what goes wrong with them.
+final class SimulatedBodies: SimulatedFeature {
+    var random: SeededRandom
+    let times: BodyTimes
+    /// When the newest message arrives, by sender and receiver, so that none overtakes another.
+    var arrivals: [Link: UInt64] = [:]
 
-/// A message about bodies on its way.
-struct BodyDelivery {
-    var from: Int
-    var to: Int
-    /// Of the connection that it travels on.
-    var epoch: UInt32
-    /// It was sent when all faults were over.
-    var isOfHealedNetwork: Bool
-    /// Of the sender's disk.
-    var incarnation: Incarnation
-    var message: BodyMessage
-}
-
-/// What a node's disk and tasks have done about bodies.
-enum BodyWork {
-    /// Its own store has taken what an upload was given last, or has made it durable.
-    case took(BodyMessage.Stream)
-    /// The task of a reception goes on.
-    case receive(BodyStreamKey)
-    case serve(BodyMessage, to: NodeID)
-    case delete([BodyID])
-    /// The keeper has taken a step.
-    case kept(BodyStepResult)
-    /// A body that the keeper has fetched becomes durable.
-    case store(StoredBody)
-    case fetchNext
-    /// A client asks for a reference to what it has uploaded.
-    case refer(SimulatedUpload, holders: [NodeID])
-}
-
-struct BodyStreamKey: Hashable {
-    var sender: NodeID
-    var incarnation: Incarnation
-    var stream: BodyMessage.Stream
-}
-
-/// How bodies are handled in a process; its end takes all of it.
-struct BodyProcess {
-    var ledger: BodyLedgerState
-    var uploads: [BodyMessage.Stream: SimulatedUpload] = [:]
-    var receptions: [BodyStreamKey: SimulatedReception] = [:]
-    /// The keeper takes a step.
-    var isKeeping = false
-    var fetch: SimulatedFetch?
-    /// The other bodies of the keeper's fetch, which the simulator copies one after the other.
-    var unfetched: [StoredBody] = []
-    var fetched: [BodyID] = []
-    /// They have left a read without an answer, and said nothing since.
-    var silentPeers: Set<NodeID> = []
-    /// The newest bodies that this start has numbered, and streams and requests.
-    var bodyCount: UInt64 = 0
-    var lastNumber: UInt64
-    var saidStreamsAt = ClockReading.zero
-    var tickCount = 0
-
-    init(_ settings: BodyLedgerSettings, firstNumber: UInt64) {
-        ledger = BodyLedgerState(settings)
-        lastNumber = firstNumber
+    override init(_ simulation: Simulation) {
+        random = SeededRandom(seed: simulation.settings.seed ^ 0x426f_6469_6573)
+        times = BodyTimes(&random)
+        super.init(simulation)
     }
 
-    mutating func nextNumber() -> UInt64 {
-        lastNumber += 1
-        return lastNumber
-    }
-}
+    override var isEnabled: Bool { settings.hasBodies }
+    override var stepKind: UInt64 { 10 }
 
-/// A client's body on its way to the members, at the node that receives it.
-struct SimulatedUpload {
-    var upload: BodyUpload
-    let client: Int
-    let action: Action
-    let length: UInt64
-    /// The node's own store goes on.
-    var isLocal = true
-}
+    override func added(_ node: SimulatedNode) { node.bodyStartCount = random.next() >> 24 }
 
-/// A body that a peer sends, and what its task has still to write.
-struct SimulatedReception {
-    enum Step {
-        case data(UInt64)
-        case finish
-        case abort
+    override func begin() {
+        if settings.faults.contains(.damagedBodies) { scheduleDamage() }
     }
 
-    var incoming: IncomingBody
-    var steps: [Step] = []
-    var isWriting = false
-    var written: UInt64 = 0
-}
-
-/// A piece of a body that is asked of the peers.
-struct SimulatedFetch {
-    var body: StoredBody
-    var offset: UInt64
-    /// Those that have not been asked yet.
-    var peers: [NodeID]
-    /// The read under way, and until when it is waited for.
-    var request: (number: UInt64, peer: NodeID, deadline: ClockReading)?
-}
-
-/// Times and sizes of a run; bodies are some pieces long.
-struct BodyTimes {
-    static let pieceByteCount: UInt64 = 64
-
-    var ledger = BodyLedgerSettings()
-    /// Milliseconds between two bodies that are fetched: repair has a rate.
-    var repair: UInt64
-    var upload = BodyUploadSettings()
-    let streamsMilliseconds: UInt64 = 200
-    let receptionMilliseconds: UInt64 = 1_000
-    let readMilliseconds: UInt64 = 300
-    /// Of the node's own: between two looks of the exchange and the keeper.
-    let ticksOfNode = 5
-    let tickMilliseconds: UInt64 = 50
-
-    init(_ random: inout SeededRandom) {
-        ledger.graceMilliseconds = random.pick([400, 1_500])
-        ledger.passMilliseconds = random.pick([200, 1_000])
-        ledger.abandonCountMax = 4
-        repair = random.pick([0, 500, 3_000])
-        upload.windowByteCount = Int(Self.pieceByteCount) * random.next(in: 1...3)
-        upload.patienceMilliseconds = random.pick([0, 100])
-        upload.stallMilliseconds = 400
-        ledger.missingCountMax = random.pick([4, 1_000])
-        ledger.pacedCountMax = 200
-        ledger.importMilliseconds = 400
+    override func started(_ node: SimulatedNode, _ process: NodeProcess) {
+        node.bodyStartCount += 1
+        process.bodies = BodyProcess(times.ledger, firstNumber: random.next() >> 1)
     }
-}
 
-extension BodyMessage {
-    /// Bytes of which only the number counts.
-    static func content(byteCount: UInt64) -> ByteBuffer { ByteBuffer(repeating: 0, count: Int(byteCount)) }
+    override func ticked(_ node: SimulatedNode) throws(InvariantViolation) { try tickExchange(node) }
+
+    /// The log has been applied: after that the ledger hears of it, and files go.
+    override func applied(_ effects: ApplyEffects, _ node: SimulatedNode, _ process: NodeProcess) {
+        process.bodies?.ledger.referenced(effects.referencedBodies, upTo: process.machine.appliedIndex)
+        process.bodies?.ledger.released(effects.releasedBodies)
+        guard !effects.releasedBodies.isEmpty else { return }
+        simulation.schedule(.body(.delete(effects.releasedBodies)), on: node, after: simulation.diskDelay(node, 20...2_000))
+    }
+
+    override func membersChanged() throws(InvariantViolation) { try checkBodiesExist("the members are others") }
+
+    override func heal() { arrivals = [:] }
+
+    // MARK: Files
+
+    /// The file is there, durably.
+    func put(_ body: StoredBody, _ node: SimulatedNode) {
+        node.bodies[body.id] = BodyFile(length: body.length)
+        checker?.bodies.stored(body.id, on: node.number)
+    }
+
+    func delete(_ ids: [BodyID], _ node: SimulatedNode) throws(InvariantViolation) {
+        for id in ids where node.bodies[id] != nil {
+            if node.process?.machine.outside != nil, (try? node.reader.needsFile(of: id)) ?? true { continue }
+            node.bodies[id] = nil
+            if settings.hasRestores { tally.count(.restoredFilesStay) }
+            try checker?.bodies.deleted(id, on: node.number)
+        }
+    }
+
+    /// How long each is that the node's state names; nil for one that it does not name, or that is not local.
+    func lengths(of ids: [BodyID], on node: SimulatedNode) throws(InvariantViolation) -> [UInt64?] {
+        let snapshot = node.store.makeSnapshot()
+        var lengths: [UInt64?] = []
+        do throws(MetadataStoreFailure) {
+            for id in ids {
+                let reference = try StoredRecords.read(
+                    snapshot, KeySchema.body(id), in: KeySchema.bodies, BodyReference.decode)
+                lengths.append(reference?.isLocal == true ? reference?.length : nil)
+            }
+        } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot read what it names: \(error)") }
+        return lengths
+    }
+
+    /// All bodies that the node's state names.
+    func references(on node: SimulatedNode) throws(InvariantViolation) -> [StoredBody] {
+        var ids: [BodyID] = []
+        do throws(KeyValueStoreError) {
+            var cursor = try node.store.makeSnapshot().makeCursor(in: KeySchema.bodies, from: nil, to: nil, tier: .all)
+            try cursor.seekToFirst()
+            while cursor.isValid {
+                if let id = cursor.withKey({ KeySchema.bodyID(in: $0) }) { ids.append(id) }
+                try cursor.next()
+            }
+        } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot read what it names: \(error)") }
+        return zip(ids, try lengths(of: ids, on: node)).compactMap { id, length in length.map { StoredBody(id: id, length: $0) }
+        }
+    }
+
+    func hasMovedOut(_ id: BodyID, on node: SimulatedNode) -> Bool { (try? node.reader.bodyReference(id))?.isLocal == false }
+
+    func isLost(_ id: BodyID, on node: SimulatedNode) -> Bool { (try? node.reader.isLost(id)) == true }
+
+    /// A client reads a body: what is not here is asked for at once.
+    func readBody(_ body: StoredBody, _ node: SimulatedNode) {
+        guard node.bodies[body.id]?.isDamaged ?? true, !hasMovedOut(body.id, on: node), !isLost(body.id, on: node) else {
+            return
+        }
+        node.process?.bodies?.ledger.suspectLoss(of: body, isUrgent: true)
+    }
+
+    // MARK: Receptions
+
+    func openReception(_ key: BodyStreamKey, _ id: BodyID, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard process.bodies?.receptions[key] == nil else { return }
+        process.bodies?.receptions[key] = SimulatedReception(incoming: IncomingBody(id, at: node.clockReading(at: now)))
+        process.bodies?.ledger.receptionBegan(id)
+    }
+
+    func receive(
+        _ key: BodyStreamKey, _ node: SimulatedNode, _ process: NodeProcess,
+        _ take: (inout SimulatedReception) -> SimulatedReception.Step?
+    ) {
+        guard var reception = process.bodies?.receptions[key] else { return }
+        if let step = take(&reception) { reception.steps.append(step) }
+        let isToBegin = !reception.isWriting && !reception.steps.isEmpty
+        if isToBegin { reception.isWriting = true }
+        process.bodies?.receptions[key] = reception
+        if isToBegin { simulation.schedule(.body(.receive(key)), on: node, after: simulation.diskDelay(node, 20...600)) }
+    }
+
+    /// The task of a reception has done its next step.
+    func receiveNext(_ key: BodyStreamKey, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard var reception = process.bodies?.receptions[key] else { return }
+        let step = reception.steps.removeFirst()
+        if node.isDiskFull { return endReception(key, .noSpace, node, process) }
+        switch step {
+        case .data(let byteCount):
+            reception.written += byteCount
+            reception.incoming.wrote(upTo: reception.written)
+            reception.isWriting = !reception.steps.isEmpty
+            process.bodies?.receptions[key] = reception
+            _ = send(.accepted(key.stream, byteCount: reception.written), to: key.sender, from: node)
+            if reception.isWriting {
+                simulation.schedule(.body(.receive(key)), on: node, after: simulation.diskDelay(node, 20...600))
+            }
+        case .finish:
+            put(StoredBody(id: reception.incoming.id, length: reception.written), node)
+            endReception(key, nil, node, process)
+        case .abort: endReception(key, .protocolViolation, node, process)
+        }
+    }
+
+    private func endReception(
+        _ key: BodyStreamKey, _ failure: BodyFailure?, _ node: SimulatedNode, _ process: NodeProcess
+    ) {
+        guard let reception = process.bodies?.receptions.removeValue(forKey: key) else { return }
+        process.bodies?.ledger.receptionEnded(reception.incoming.id, isStored: failure == nil)
+        _ = send(failure.map { .failed(key.stream, $0) } ?? .durable(key.stream), to: key.sender, from: node)
+    }
+
+    // MARK: Reads of peers
+
+    func serve(_ message: BodyMessage, to peer: NodeID, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard case .read(let request, let id, let offset, let byteCount) = message else { return }
+        guard let file = node.bodies[id], offset < file.length else {
+            _ = send(.readFailed(request: request, .missing), to: peer, from: node)
+            return
+        }
+        guard !file.isDamaged else {
+            process.bodies?.ledger.suspect(id)
+            _ = send(.readFailed(request: request, .damaged), to: peer, from: node)
+            return
+        }
+        let count = min(UInt64(byteCount), file.length - offset)
+        _ = send(
+            .bytes(
+                BodyBytes(
+                    request: request, length: file.length, tableChecksum: 0, offset: offset, blockChecksums: [],
+                    bytes: BodyMessage.content(byteCount: count))),
+            to: peer, from: node)
+    }
+
+    // MARK: Checks
+
+    /// A fault or a change of members has taken copies away.
+    func checkBodiesExist(_ circumstance: String) throws(InvariantViolation) {
+        guard settings.hasBodies, let checker, !checker.bodies.isForced else { return }
+        let members = simulation.newestConfiguration?.members ?? []
+        let disks = members.compactMap { simulation.node($0) }.filter { $0.condition == .serves }
+        for id in checker.bodies.named.keys.sorted() where !checker.bodies.lost.contains(id) {
+            try ensure(
+                .referencedBodiesStay, disks.contains(where: { $0.bodies[id].map { !$0.isDamaged } ?? false }),
+                "\(circumstance), and no member has body \(id) any more")
+        }
+    }
+
+    /// What a healed cluster has still to do about bodies; nil: nothing.
+    var fileObstacle: String? {
+        guard settings.hasBodies, let named = checker?.bodies.named else { return nil }
+        for node in simulation.healthyMembers where node.profile.role == .member {
+            guard let process = node.process else { return "node \(node.number) is down" }
+            for case .uploads(let process, let stream) in clients.workload.clients where process == node.reference {
+                return "upload \(stream) on node \(node.number) has no outcome"
+            }
+            if let lack = named.keys.filter({ node.bodies[$0] == nil && !isLost($0, on: node) }).min() {
+                return "node \(node.number) lacks body \(lack)"
+            }
+            if let damaged = node.bodies.keys.filter({ node.bodies[$0]?.isDamaged == true && named[$0] != nil }).min() {
+                return "body \(damaged) on node \(node.number) is damaged"
+            }
+            if let leak = node.bodies.keys.filter({ named[$0] == nil }).min() {
+                return "node \(node.number) keeps body \(leak), which nothing names"
+            }
+            guard process.replica.local.bodies.isWhole else {
+                return "node \(node.number) does not know that it has all bodies: \(process.replica.local.bodies)"
+            }
+        }
+        return nil
+    }
+
+    // MARK: Damage
+
+    private func scheduleDamage() { scheduleStep(after: UInt64(random.next(in: 100_000...1_500_000))) }
+
+    /// Rot in one body, where the others can do without it: so many whole copies stay that a minority of them may be lost besides.
+    override func step() {
+        guard !isHealing else { return }
+        scheduleDamage()
+        guard let node = nodes.filter({ $0.condition == .serves }).randomElement(using: &random),
+            simulation.faults.canLose(node),
+            let id = node.bodies.keys.sorted().randomElement(using: &random),
+            let voters = simulation.newestConfiguration?.voters
+        else { return }
+        let whole = voters.count { voter in
+            guard let other = simulation.node(voter), other !== node, other.condition == .serves, !other.isWiped else {
+                return false
+            }
+            return other.bodies[id].map { !$0.isDamaged } ?? false
+        }
+        guard whole > voters.count / 2, settings.happens(fault: simulation.faults.faultCount) else { return }
+        node.bodies[id]?.isDamaged = true
+        simulation.statistics.faultCount += 1
+        simulation.noteFault("body \(id) rots on node \(node.number)")
+    }
+
+    /// Nobody knows of it yet, or it is not mended.
+    func hasDamagedBody(_ node: SimulatedNode) -> Bool { node.bodies.values.contains { $0.isDamaged } }
 }

@@ -139,7 +139,7 @@ extension Simulation {
             try founding(genesis, node)
             process.pipeline.finished()
         case .install(let id):
-            guard node.reception?.offer.id == id, let checkpoint = checkpoints[id] else {
+            guard node.reception?.offer.id == id, let checkpoint = snapshots.checkpoints[id] else {
                 return try feed(.installFailed(detail: "its snapshot is not there"), to: node)
             }
             process.formerStore = node.store

@@ -11,7 +11,7 @@ extension Simulation {
         try observe(effects, of: node, process)
         for effect in effects {
             if case .complete = effect { process.callerCount -= 1 }
-            if node.knowsSuccessor { try checkFenced(effect, node) }
+            if node.knowsSuccessor { try sites.checkFenced(effect, node) }
             try perform(effect, node, process)
             // A stop in the middle takes the rest with it.
             guard node.process === process else { return }
@@ -31,7 +31,7 @@ extension Simulation {
             switch effect {
             case .log(.append(let append)), .log(.install(_, let append)):
                 try checker?.appending(append, by: core)
-                if core.role == .leader { try checkSteps(append.entries, by: node, core) }
+                if core.role == .leader { try sites.checkSteps(append.entries, by: node, core) }
             case .log(.compact(let mark, let floor)):
                 checker?.compacting(mark, by: node.id)
                 try checker?.keeping(after: floor, on: core)
@@ -40,10 +40,11 @@ extension Simulation {
         }
         try checker?.inspect(core, incarnation: node.incarnation.rawValue, settings: process.settings.raft)
         try checker?.sendingSnapshots(process.replica.snapshotTransferCount, on: node.id, process.settings.snapshots)
-        let haveMembersChanged = checker?.committed.configurations.count != configurationCount
-        if haveMembersChanged { try checkAdmissions() }
-        if haveMembersChanged { try checkBodiesExist("the members are others") }
-        if haveMembersChanged || checker?.reference.version != version { try checkBuilds() }
+        if checker?.committed.configurations.count != configurationCount {
+            for feature in features { try feature.membersChanged() }
+        } else if checker?.reference.version != version {
+            for feature in features { try feature.versionChanged() }
+        }
     }
 
     private func perform(
@@ -55,7 +56,7 @@ extension Simulation {
             sendOrDefer(envelope, node, process)
         case .log(let work):
             if case .install(_, let append) = work, let mark = append.snapshot { checker?.installing(mark, on: node.id) }
-            if case .rebuild(let id) = work { rebuilding(id, node) }
+            if case .rebuild(let id) = work { snapshots.rebuilding(id, node) }
             process.pipeline.add(work)
         case .fetch(let fetch): schedule(.fetch(fetch), on: node, after: diskDelay(node, 50...400))
         case .apply(let entries):
@@ -63,20 +64,20 @@ extension Simulation {
             process.applyQueue += entries
             process.pipeline.applying(upTo: process.applyQueue[process.applyQueue.count - 1].index)
             scheduleApply(node, process)
-        case .complete(let token, let outcome): try completed(token, outcome, node)
-        case .completeRead(let token, let outcome): try completedRead(token, outcome, node, process)
-        case .completeCommand(let token, let outcome): try completedCommand(token, outcome)
+        case .complete(let token, let outcome): try clients.completed(token, outcome, node)
+        case .completeRead(let token, let outcome): try clients.completedRead(token, outcome, node, process)
+        case .completeCommand(let token, let outcome): try operators.completedCommand(token, outcome)
         case .takeSnapshot: schedule(.takeSnapshot, on: node, after: diskDelay(node, 500...5_000))
         // What a node makes anew is whole here.
         case .checkSnapshot: break
         case .releaseSnapshot(let id): node.snapshots.removeAll { $0.description.id == id }
         case .sendChunk(let id, let number, let receiver):
             schedule(.sendChunk(id, number: number, to: receiver), on: node, after: diskDelay(node, 50...500))
-        case .openReception(let offer): openReception(offer, node)
-        case .storeChunk(let id, let number, let bytes): try storeChunk(id, number, bytes, node)
-        case .finishReception(let id): finishReception(id, node)
+        case .openReception(let offer): snapshots.openReception(offer, node)
+        case .storeChunk(let id, let number, let bytes): try snapshots.storeChunk(id, number, bytes, node)
+        case .finishReception(let id): snapshots.finishReception(id, node)
         case .abandonReception(let id): if node.reception?.offer.id == id { node.reception = nil }
-        case .checkStore(let check): try checkStore(check, node)
+        case .checkStore(let check): try snapshots.checkStore(check, node)
         case .storeHealth(let health): node.finding = health.damage.map { .damaged($0) }
         case .connect(let contacts): connect(contacts.map(\.node), node, process)
         case .softState(let softState):
@@ -88,7 +89,7 @@ extension Simulation {
                 // Changes that follow on a change of leaders are the ones that went wrong elsewhere.
                 if settings.faults.contains(.membership), !isHealing, random.chance(1, in: 3) {
                     var random = self.random.fork()
-                    changeMembers(&random)
+                    operators.changeMembers(&random)
                 }
             }
         case .note(let note): try checkNote(note, node)
@@ -119,7 +120,7 @@ extension Simulation {
             throw InvariantViolation(.noInternalError, "node \(node.id) refuses commands of node \(sender)")
         case .decision(let decision):
             noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
-            try checkPause(decision, by: node)
+            try sites.checkPause(decision, by: node)
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
             .catchUpAbandoned,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:
@@ -139,7 +140,7 @@ extension Simulation {
         process.isApplying = false
         switch try nextStep(node, process) {
         case .batch(let entries): try apply(entries, node, process)
-        case .replacement(let replacement, let entry): try reach(replacement, entry, node, process)
+        case .replacement(let replacement, let entry): try restores.reach(replacement, entry, node, process)
         case nil: break
         }
     }
@@ -167,8 +168,7 @@ extension Simulation {
         process.applyQueue.removeFirst(report.index.next - entries[0].index)
         try checker?.applied(process.machine.appliedIndex, digest: process.machine.digest, on: node.id)
         try checkFeed(node, process, from: entries[0].index)
-        appliedBodies(report.effects, node, process)
-        try releaseFiles(report.effects, node)
+        for feature in features { try feature.applied(report.effects, node, process) }
         // Before anything else is begun: an installation must not overtake them.
         scheduleApply(node, process)
         process.pipeline.applied(upTo: report.index)

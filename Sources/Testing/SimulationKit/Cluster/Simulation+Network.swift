@@ -100,4 +100,21 @@ extension Simulation {
         }
         connect(first, second.id)
     }
+
+    // MARK: Routes
+
+    /// What the way between two nodes adds to a message's delay: half of a round trip of 80 ms.
+    func distance(_ sender: Int, _ receiver: Int) -> UInt64 {
+        settings.layout == nil || nodes[sender - 1].profile.site == nodes[receiver - 1].profile.site ? 0 : 40_000
+    }
+
+    func links(around group: [SimulatedNode]) -> [Link] {
+        let inside = group.map(\.number)
+        return Link.between(inside, nodes.map(\.number).filter { !inside.contains($0) })
+    }
+
+    func canTalk(_ node: SimulatedNode, _ other: SimulatedNode) -> Bool {
+        other.isUp && other.pausedUntil <= now && !network.isCut(from: node.number, to: other.number)
+            && !network.isCut(from: other.number, to: node.number)
+    }
 }

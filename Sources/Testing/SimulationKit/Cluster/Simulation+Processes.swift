@@ -33,14 +33,20 @@ extension Simulation {
             node.fileSystem.crash(keeping: drawSurvival())
         }
         loseMemory(node)
-        try loseCalls(on: node)
-        loseRestores(on: node)
+        try clients.loseCalls(on: node)
+        for feature in features { feature.stopped(node) }
     }
 
     /// Stops a node, which starts again by itself after a while.
     func crash(_ node: SimulatedNode, losing loss: Loss, reason: String) throws(InvariantViolation) {
         try stop(node, losing: loss, reason: reason)
         scheduleRestart(node)
+    }
+
+    /// Stops a node, which does not start again.
+    func retire(_ node: SimulatedNode, as condition: NodeCondition, reason: String) throws(InvariantViolation) {
+        node.condition = condition
+        try stop(node, losing: .power, reason: reason)
     }
 
     func drawSurvival() -> FaultyFileSystem.Survival {
@@ -176,8 +182,7 @@ extension Simulation {
         let process = NodeProcess(
             replica: replica, settings: settings, applyLimits: drawApplyLimits(), log: log, machine: machine)
         node.process = process
-        startBodies(node, process)
-        if self.settings.hasCoordination { awaitCharge(node) }
+        for feature in features { feature.started(node, process) }
         try checkFeed(node, process)
         trace.note(.started("log to \(recovered.lastIndex), applied \(machine.appliedIndex)"), node: node.number, at: now)
         schedule(.tick(node.reference), after: UInt64(random.next(in: 1...Int(Self.tickMicroseconds))))
@@ -205,7 +210,7 @@ extension Simulation {
             try ensure(
                 .damageIsNotTruncation, node.isDamaged, "node \(node.id) refuses a log that nothing has damaged: \(refusal)")
             node.condition = .lost
-            try checkBodiesExist("the log of node \(node.number) is lost")
+            try bodies.checkBodiesExist("the log of node \(node.number) is lost")
         case .file, .failed, .noSpace:
             node.fileSystem.kill()
             scheduleRestart(node)
@@ -238,9 +243,7 @@ extension Simulation {
             nodes: nodes.map(\.id),
             genesis: try ReferenceReplica(genesis: genesis, from: promoted, tally: tally),
             promotionGapCountMax: Self.promotionGapCountMax, tally: tally)
-        if settings.hasControls { checker?.controls = controls.oracle }
-        if settings.hasCoordination { checker?.coordination = coordination.oracle }
-        if settings.hasOutside { checker?.outside = outside.oracle }
+        for feature in features { feature.historyBegan() }
     }
 
     /// A node has made the genesis its state, durably: the first to do so says what it is.

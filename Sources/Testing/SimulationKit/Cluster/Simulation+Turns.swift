@@ -23,7 +23,6 @@ extension Simulation {
         }
         for event in events {
             if case .propose = event { process.callerCount += 1 }
-            if process.hearing != nil { hear(event, node, process) }
             if case .tick = event {
                 for envelope in process.deferred.takeAll() {
                     statistics.deferredCount += 1
@@ -32,8 +31,8 @@ extension Simulation {
                 let wallClock = node.clock.wallMilliseconds(at: now)
                 process.replica.handle(.wallClock(milliseconds: wallClock), at: node.clockReading(at: now))
                 checker?.view(node.id).tick(process.replica.local.core, at: node.clockReading(at: now))
-                try checkTime(of: node, process.replica.local)
             }
+            for feature in features { try feature.willHandle(event, node, process) }
             process.replica.handle(event, at: node.clockReading(at: now))
         }
         try perform(process.replica.takeEffects(), of: node, process)

@@ -1,5 +1,3 @@
-import InMemoryStorage
-import KeyValueStore
 import Raft
 import ReplicaCore
 
@@ -9,11 +7,13 @@ import ReplicaCore
 /// log, the store, the network, the clocks and the clients. Every node's process is driven as the server drives it, effect by effect; an
 /// event is one message, tick, or completion of a disk or an applier, and a turn of its loop may handle several.
 ///
+/// This type holds the event queue, the nodes and the network. Whatever acts on them is a `SimulationPart` or a `SimulatedFeature`.
+///
 ///     faults for `eventCount` events ─► everything is healed ─► converged? ─► calm: who leads stays ─► last checks
 package final class Simulation {
     package let settings: SimulationSettings
 
-    var now: UInt64 = 0 { didSet { (controls.oracle.now, coordination.oracle.now) = (now, now) } }
+    var now: UInt64 = 0 { didSet { for feature in features { feature.timeAdvanced(to: now) } } }
     var queue = EventQueue<SimulationEvent>()
     /// Nodes are numbered from 1 on; place 0 is number 1.
     var nodes: [SimulatedNode] = []
@@ -21,37 +21,49 @@ package final class Simulation {
     var checker: InvariantChecker?
     var genesis: Genesis?
     var trace = Trace()
-    var workload: Workload
-    var operators = OperatorState()
     var statistics = SimulationStatistics()
     let tally = InvariantTally()
-    /// What the snapshots that were ever taken contain, by what names them.
-    var checkpoints: [SnapshotID: InMemoryStore.Checkpoint] = [:]
-    var fingerprintCount: UInt64 = 0
     var tokenCount: UInt64 = 0
 
     // One source of chance for each concern, so that they do not disturb each other.
     var random: SeededRandom
     var networkRandom: SeededRandom
     var diskRandom: SeededRandom
-    /// Of all that concerns bodies: a run without them is what it was.
-    var bodyRandom: SeededRandom
-    let bodyTimes: BodyTimes
-    /// When the newest message about bodies arrives, by sender and receiver: none overtakes another.
-    var bodyArrivals: [Link: UInt64] = [:]
-    /// Of all that concerns restores, likewise.
-    var restoreRandom: SeededRandom
-    var restores = SimulatedRestores()
-    var controls: SimulatedControls
-    var coordination: SimulatedCoordination
-    var outside: SimulatedOutside
-    var sites: SimulatedSites
     var turnRandom: SeededRandom
-    var upgradeRandom: SeededRandom
-    var faultCount = 0
+    var taskRandom: SeededRandom
+    private let clientRandom: SeededRandom
     /// No more trouble: everything is being mended, or is.
     var isHealing = false
-    var nextOperatorTurn: UInt64 = 0
+
+    // The parts of every run.
+    private(set) lazy var clients = SimulatedClients(self, random: clientRandom)
+    private(set) lazy var operators = SimulatedOperators(self)
+    private(set) lazy var faults = SimulatedFaults(self)
+    private(set) lazy var snapshots = SimulatedSnapshots(self)
+    private(set) lazy var healing = Healing(self)
+
+    // A feature has a name only if other code calls it.
+    private(set) lazy var bodies = SimulatedBodies(self)
+    private(set) lazy var restores = SimulatedRestores(self)
+    private(set) lazy var controls = SimulatedControls(self)
+    private(set) lazy var coordination = SimulatedCoordination(self)
+    private(set) lazy var tenants = SimulatedTenants(self)
+    private(set) lazy var outside = SimulatedOutside(self)
+    private(set) lazy var sites = SimulatedSites(self)
+
+    /// The features of this run. They are called in this order, so reordering them changes what a seed does.
+    private(set) lazy var features: [SimulatedFeature] = [
+        bodies,
+        restores,
+        controls,
+        coordination,
+        SimulatedParts(self),
+        tenants,
+        outside,
+        sites,
+        SimulatedUpgrades(self),
+        MajorityTimeCheck(self),
+    ].filter { $0.isEnabled }
 
     /// Microseconds between two ticks of a node whose clock is right.
     static let tickMicroseconds: UInt64 = 10_000
@@ -61,16 +73,9 @@ package final class Simulation {
         random = SeededRandom(seed: settings.seed)
         networkRandom = random.fork()
         diskRandom = random.fork()
-        bodyRandom = SeededRandom(seed: settings.seed ^ 0x426f_6469_6573)
-        bodyTimes = BodyTimes(&bodyRandom)
-        restoreRandom = SeededRandom(seed: settings.seed ^ 0x5265_7374_6f72_6573)
-        controls = SimulatedControls(seed: settings.seed, tally: tally)
-        coordination = SimulatedCoordination(seed: settings.seed, tally: tally)
-        outside = SimulatedOutside(seed: settings.seed, tally: tally)
-        sites = SimulatedSites(seed: settings.seed)
+        clientRandom = random.fork()
         turnRandom = SeededRandom(seed: settings.seed ^ 0x54_7572_6e73)
-        upgradeRandom = SeededRandom(seed: settings.seed ^ 0x5570_6772_6164_6573)
-        workload = Workload(clientCount: settings.clientCount, settings: settings, random: random.fork())
+        taskRandom = SeededRandom(seed: settings.seed ^ 0x4c65_6173_6573)
     }
 
     /// Runs to the end, or to the first invariant that does not hold.
@@ -79,8 +84,8 @@ package final class Simulation {
         do throws(InvariantViolation) {
             try begin()
             try runTrouble()
-            try heal()
-            try checkEnd()
+            try healing.heal()
+            try healing.checkEnd()
         } catch { violation = error }
         conclude()
         statistics.virtualMicroseconds = now
@@ -89,28 +94,18 @@ package final class Simulation {
             lines: violation == nil ? [] : report())
     }
 
-    private func conclude() {
+    func conclude() {
         statistics.eventCount = trace.eventCount
         statistics.evaluations = tally.counts
-        statistics.controlEvents = controls.oracle.events
-        statistics.coordinationEvents = coordination.oracle.events
-        statistics.outsideEvents = outside.oracle.events
-        // Waiting tasks refer to the simulation, and would keep it in memory.
-        (queue, workload.calls, operators.sequels) = (EventQueue(), [:], [:])
-        for successor in sites.successors {
-            successor.conclude()
-            statistics.add(successor.statistics)
-            trace.mix(successor.trace.digest)
-        }
+        for feature in features { feature.conclude() }
+        // Waiting tasks may refer to their owners, and would keep them in memory.
+        (queue, clients.workload.calls, operators.sequels) = (EventQueue(), [:], [:])
     }
 
     // MARK: The beginning
 
     private func begin() throws(InvariantViolation) {
         for _ in 0..<settings.nodeCount { addNode() }
-        for (node, site) in zip(nodes, settings.layout?.founders ?? []) {
-            node.profile = MemberProfile(site: site, zone: node.number % 2 == 0 ? "a" : "b")
-        }
         if !settings.beginsEmpty { try found() }
         for node in nodes {
             // Who has to agree on a beginning is not there at the same time.
@@ -120,23 +115,16 @@ package final class Simulation {
                 try start(node)
             }
         }
-        if let layout = settings.layout { try deploy(layout) }
+        for feature in features { try feature.setUp() }
         drawWeather()
-        for client in workload.clients.indices { schedule(.client(client), after: UInt64(random.next(in: 1_000...100_000))) }
+        for client in clients.workload.clients.indices {
+            schedule(.client(client), after: UInt64(random.next(in: 1_000...100_000)))
+        }
         if settings.faults != [] {
             schedule(.fault, after: UInt64(random.next(in: 10_000...400_000)))
             schedule(.operatorTurn, after: UInt64(random.next(in: 100_000...500_000)))
         }
-        if settings.hasBodies, settings.faults.contains(.damagedBodies) { scheduleDamage() }
-        if settings.hasRestores { scheduleRestoreTurn() }
-        if settings.hasControls { scheduleLifecycleTurn() }
-        if settings.hasCoordination {
-            coordinationTurn()
-            partsTurn()
-            tenantsTurn()
-        }
-        if settings.hasOutside { try resume(outsideTurn) }
-        if settings.oldVersion != nil { scheduleUpgrade() }
+        for feature in features { try feature.begin() }
     }
 
     @discardableResult
@@ -150,8 +138,7 @@ package final class Simulation {
         let clock = NodeClock(
             start: UInt64(random.next(in: 0...1_000_000_000)), rate: rate, wallOffset: Int64(random.next(in: offsets)))
         let node = SimulatedNode(number: number, incarnation: random.next() | 1, clock: clock)
-        if settings.hasBodies { node.bodyStartCount = bodyRandom.next() >> 24 }
-        node.build = drawBuild(isFounder: number <= settings.nodeCount)
+        for feature in features { feature.added(node) }
         nodes.append(node)
         if nodes.count > settings.nodeCount { checker?.addNode() }
         return node
@@ -165,6 +152,22 @@ package final class Simulation {
     /// The configuration that was committed last; nil until a cluster is founded.
     var newestConfiguration: Configuration? { checker?.committed.configurations.last?.configuration }
 
+    /// The members that can be expected to be up to date.
+    var healthyMembers: [SimulatedNode] {
+        (newestConfiguration?.members ?? []).compactMap { node($0) }.filter { $0.condition == .serves && !$0.isWiped }
+    }
+
+    /// Who leads, as far as one can see from outside: of several the one of the latest term.
+    func leader() -> SimulatedNode? {
+        var best: SimulatedNode?
+        for node in nodes {
+            guard let core = node.process?.replica.local.core, core.role == .leader else { continue }
+            if let term = best?.process?.replica.local.core.term, term >= core.term { continue }
+            best = node
+        }
+        return best
+    }
+
     // MARK: Events
 
     func schedule(_ event: SimulationEvent, after delay: UInt64) { queue.schedule(event, at: now + delay) }
@@ -172,6 +175,12 @@ package final class Simulation {
     /// The work is done by the node's present process, or not at all.
     func schedule(_ work: NodeWork, on node: SimulatedNode, after delay: UInt64) {
         schedule(.work(node.reference, work), after: delay)
+    }
+
+    func run(for duration: UInt64) throws(InvariantViolation) {
+        let end = now + duration
+        while let next = queue.nextTime, next <= end { try runNext() }
+        now = end
     }
 
     private func runTrouble() throws(InvariantViolation) {
@@ -191,7 +200,7 @@ package final class Simulation {
             try takeTurn(node, process)
             end(node)
         case .deliver(let delivery): try deliver(delivery)
-        case .deliverBody(let delivery): deliver(delivery)
+        case .deliverBody(let delivery): bodies.deliver(delivery)
         case .work(let reference, let work):
             guard let node = process(reference, event) else { return true }
             begin(3, node)
@@ -206,28 +215,22 @@ package final class Simulation {
             end(node)
         case .client(let client):
             trace.beginEvent(5, node: 0, at: now)
-            clientTurn(client)
+            clients.clientTurn(client)
         case .operatorTurn:
             trace.beginEvent(6, node: 0, at: now)
-            try operatorTurn()
+            try operators.operatorTurn()
         case .fault:
             trace.beginEvent(7, node: 0, at: now)
-            try causeFault()
+            try faults.causeFault()
         case .mend(let repair):
             trace.beginEvent(8, node: 0, at: now)
-            mend(repair)
-        case .damageBody:
-            trace.beginEvent(10, node: 0, at: now)
-            damageBody()
+            faults.mend(repair)
         case .restore(let turn):
             trace.beginEvent(11, node: 0, at: now)
-            try perform(turn)
-        case .upgrade:
-            trace.beginEvent(12, node: 0, at: now)
-            try upgradeNext()
-        case .lifecycle:
-            trace.beginEvent(13, node: 0, at: now)
-            try lifecycleTurn()
+            try restores.perform(turn)
+        case .step(let feature):
+            trace.beginEvent(feature.stepKind, node: 0, at: now)
+            try feature.step()
         case .task(let reference, let work):
             if let reference, process(reference, event) == nil { return true }
             trace.beginEvent(14, node: reference?.node ?? 0, at: now)
@@ -265,9 +268,52 @@ package final class Simulation {
         if !isFrozen {
             trace.note(.tick, node: node.number, at: now)
             try feed(.tick, to: node)
-            try tickBodies(node)
-            if settings.layout != nil { try reportTimings(node) }
+            for feature in features { try feature.ticked(node) }
         }
         end(node)
+    }
+
+    private func perform(_ work: NodeWork, _ node: SimulatedNode) throws(InvariantViolation) {
+        guard let process = node.process else { return }
+        switch work {
+        case .writeLog: try writeLog(node, process)
+        case .synchronizeLog: try synchronizeLog(node, process)
+        case .retryLog: try retryLog(node, process)
+        case .apply: try apply(node, process)
+        case .fetch(let request): try fetch(request, node, process)
+        case .replace(let action): try replace(action, node, process)
+        case .takeSnapshot: try snapshots.takeSnapshot(node, process)
+        case .sendChunk(let id, let number, let receiver): try snapshots.sendChunk(id, number, to: receiver, node, process)
+        case .replica(let event):
+            if case .connectionLost(let peer) = event { bodies.lostBodies(of: peer, node, process) }
+            try feed(event, to: node)
+        case .body(let work): try bodies.perform(work, node, process)
+        case .restore(let work): try restores.perform(work, node, process)
+        }
+    }
+
+    // MARK: The report
+
+    /// Puts a line that concerns no single node into the trace.
+    func noteFault(_ text: String) { trace.note(.fault(text), node: 0, at: now) }
+
+    private func summary(_ node: SimulatedNode) -> String {
+        guard let process = node.process else { return "down" }
+        let core = process.replica.local.core
+        return
+            "\(core.role) of term \(core.term), log \(core.baseIndex)…\(core.lastIndex), commit \(core.commit), applied \(core.applied), "
+            + "voters \(core.configuration.voters) \(core.configuration.outgoingVoters)\(node.isWiped ? ", wiped" : "")"
+            + "\(core.isStorageStalled ? ", disk stalled" : "")\(process.pipeline.isBlocked ? ", replacing its state" : "")"
+    }
+
+    /// The newest events of each node.
+    package func report() -> [String] {
+        var lines = ["faults:"]
+        lines += trace.lines(of: 0).map { "  " + $0 }
+        for node in nodes {
+            lines.append("node \(node.number), \(summary(node)):")
+            lines += trace.lines(of: node.number).map { "  " + $0 }
+        }
+        return lines + features.flatMap { $0.report() }
     }
 }

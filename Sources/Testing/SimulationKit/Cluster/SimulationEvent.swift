@@ -14,10 +14,8 @@ enum SimulationEvent {
     case operatorTurn
     case fault
     case mend(Repair)
-    case damageBody
     case restore(RestoreTurn)
-    case upgrade
-    case lifecycle
+    case step(SimulatedFeature)
     /// Of a process, or of a client.
     case task(ProcessReference?, () throws -> Void)
 }

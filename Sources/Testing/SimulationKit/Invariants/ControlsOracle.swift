@@ -27,7 +27,8 @@ final class ControlsOracle {
 
     /// No correct clock is beyond it.
     var time: UInt64 {
-        UInt64(NodeClock.trueMilliseconds(at: now)) + UInt64(Self.offsetMillisecondsMax + Simulation.roundingMilliseconds)
+        UInt64(NodeClock.trueMilliseconds(at: now))
+            + UInt64(Self.offsetMillisecondsMax + MajorityTimeCheck.roundingMilliseconds)
     }
 
     func count(_ event: ControlEvent, _ amount: UInt64 = 1) { events[event, default: 0] += Int(amount) }

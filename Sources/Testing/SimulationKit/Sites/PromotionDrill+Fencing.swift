@@ -14,7 +14,7 @@ extension PromotionDrill {
         let (node, home) = machine(id)
         guard let own = report(of: id), let audience = node.process?.replica.local.audience(as: own) else { return }
         if let epoch = own.pendingEpoch, random.chance(1, in: 3) {
-            home.ask(.changeTopology(.raiseEpoch(epoch)), node, isForwarded: true) { _ in }
+            home.operators.ask(.changeTopology(.raiseEpoch(epoch)), node, isForwarded: true) { _ in }
         }
         if case .following = own.standing, own.isRunning, own.hasState {
             node.stance.standing = .ordinary
@@ -31,7 +31,7 @@ extension PromotionDrill {
         let (node, home) = machine(id)
         let wasSuperseded = node.isSuperseded
         if let next = own.reaction(hearing: sender.map { [$0.news] } ?? [], start: node.startCount) { try adopt(next, on: id) }
-        if wasSuperseded, !node.isSuperseded { old.note(.resumed) }
+        if wasSuperseded, !node.isSuperseded { old.sites.note(.resumed) }
         guard let chosen else { return }
         if home === chosen {
             return try ensure(
@@ -54,7 +54,7 @@ extension PromotionDrill {
             nodes.allSatisfy { $0.isSuperseded || $0.condition != .serves }
         }
         for _ in 0..<10 where !nodes.isEmpty {
-            for node in nodes { machine(node.id).home.burst(on: node, count: 1) }
+            for node in nodes { machine(node.id).home.clients.burst(on: node, count: 1) }
             try advance()
             let (node, home) = machine(random.pick(nodes).id)
             try home.crash(node, losing: .power, reason: "it must stay superseded")
@@ -67,7 +67,7 @@ extension PromotionDrill {
     func reinstate(_ cluster: Simulation, abandoning other: Simulation) throws(InvariantViolation) {
         chosen = cluster
         for node in cluster.nodes { node.knowsSuccessor = false }
-        let voters = cluster.voters.filter { $0.condition == .serves }
+        let voters = cluster.sites.voters.filter { $0.condition == .serves }
         let named = (random.chance(1, in: 2) ? voters : [random.pick(voters)]).map(\.id)
         // A node cannot resume by itself if it is down, or was halted before it had replayed its log.
         for node in cluster.healthyMembers where named.contains(node.id) || node.version < .epochs {
@@ -84,7 +84,7 @@ extension PromotionDrill {
         try advance(.supersededNodesStop, for: "all reinstated nodes to serve") {
             cluster.healthyMembers.allSatisfy { report(of: $0.id).map { $0.isRunning && $0.pendingEpoch == nil } ?? false }
         }
-        old.note(.reinstated)
+        old.sites.note(.reinstated)
     }
 
     func reinstate(_ id: NodeID, abandoning other: ClusterID?) throws(InvariantViolation) {

@@ -16,9 +16,9 @@ extension PromotionDrill {
     func refound(_ node: SimulatedNode, _ succession: Succession) throws {
         var state = try applyTail(node, through: succession.fork.index)
         let tags = try ReferenceFeed.tags(of: Self.objects, in: node.store.makeSnapshot())
-        let named = try old.references(on: node)
+        let named = try old.bodies.references(on: node)
         let lacking = named.map(\.id).filter { node.bodies[$0] == nil }
-        let gone = Set(lacking + named.map(\.id).filter { old.isLost($0, on: node) })
+        let gone = Set(lacking + named.map(\.id).filter { old.bodies.isLost($0, on: node) })
         let transaction = node.store.makeTransaction()
         try state.refound(succession, at: node.clock.wallMilliseconds(at: old.now), lacking: lacking, in: transaction)
         try node.store.commit(transaction, durability: .synced)
@@ -33,7 +33,7 @@ extension PromotionDrill {
         successor.checker?.bodies.inherit(named, lost: gone)
         successor.nodes[node.number - 1].store = InMemoryStore(checkpoint: node.store.durableState())
         move(node, to: successor, as: .ordinary)
-        old.note(.promoted)
+        old.sites.note(.promoted)
     }
 
     /// A cluster whose machines have yet to arrive, and whose clients expect the objects as they were at the fork.
@@ -46,12 +46,12 @@ extension PromotionDrill {
             let next = successor.addNode()
             (next.incarnation, next.profile, next.condition) = (node.incarnation, node.profile, .removed)
         }
-        successor.workload.setUpCount = Workload.setUpActionCount
-        successor.workload.operationCount = old.workload.operationCount
+        successor.clients.workload.setUpCount = Workload.setUpActionCount
+        successor.clients.workload.operationCount = old.clients.workload.operationCount
         var values: [KeyedHistory.Object: UInt64] = [:]
         for (object, etag) in tags { values[object] = etag.map { Action.value($0) } }
-        successor.recordRestore(of: values, invoked: 0, isKnown: true)
-        successor.resumeClients()
+        successor.clients.recordRestore(of: values, invoked: 0, isKnown: true)
+        successor.clients.resumeClients()
         first.sites.successors.append(successor)
         return successor
     }
@@ -61,8 +61,8 @@ extension PromotionDrill {
     /// The last entry that must not be lost, from the checker's record and the definition of a quorum.
     private func owedIndex(_ checker: InvariantChecker) -> LogIndex {
         let known = survivors.map { checker.view($0).highestCommit }.max() ?? .zero
-        let others = old.voters.count { !survivors.contains($0.id) }
-        let isLossless = wasCalledLossless || others <= old.voters.count / 2
+        let others = old.sites.voters.count { !survivors.contains($0.id) }
+        let isLossless = wasCalledLossless || others <= old.sites.voters.count / 2
         return isLossless ? max(known, checker.clients.acknowledgedIndex) : known
     }
 
@@ -81,7 +81,7 @@ extension PromotionDrill {
         try old.tally.ensure(
             .promotionsKeepWrites, kept == checker.reference.digest(at: owed),
             "node \(node.id) founds a cluster from its log up to \(last), which lacks the committed entry \(owed)")
-        if checker.clients.acknowledgedIndex > last { old.note(.lostWrites) }
+        if checker.clients.acknowledgedIndex > last { old.sites.note(.lostWrites) }
         return state
     }
 
@@ -122,6 +122,6 @@ extension PromotionDrill {
             try old.tally.ensure(
                 .lossesAreReported, node.bodies[id] != nil || isReported, "\(object) has lost its body, and is not reported")
         }
-        if !lacking.isEmpty { old.note(.lostBodies) }
+        if !lacking.isEmpty { old.sites.note(.lostBodies) }
     }
 }

@@ -13,14 +13,14 @@ extension PromotionDrill {
     private static let bucket = Action.reference(staged.bucket)
 
     func stage() {
-        if let leader = old.leader() { old.propose(.change(Self.putInline(Self.staged.key)), on: leader) { _ in } }
-        old.workload.isStaging = old.settings.hasBodies
+        if let leader = old.leader() { old.clients.propose(.change(Self.putInline(Self.staged.key)), on: leader) { _ in } }
+        old.clients.workload.isStaging = old.settings.hasBodies
     }
 
     func publish(in cluster: Simulation) throws {
         let (name, key) = (Self.staged.bucket, Self.staged.key)
         let before = try readability(of: key, in: cluster)
-        if before.first == false { old.note(.usedLostBody) }
+        if before.first == false { old.sites.note(.usedLostBody) }
 
         let filter = LifecycleFilter(form: .and, hasPrefix: true, prefix: Array(key.utf8))
         let rules = LifecycleConfiguration(rules: [LifecycleRule(id: "old", filter: filter, noncurrentDays: 1)])
@@ -64,7 +64,7 @@ extension PromotionDrill {
         try advance(.convergesWhenHealed, for: "the new cluster to take a write") {
             if !isAnswered, cluster.now >= retryTime, let leader = cluster.leader() {
                 retryTime = cluster.now + 2_000_000
-                cluster.propose(.change(change), on: leader) { if $0 != nil { isAnswered = true } }
+                cluster.clients.propose(.change(change), on: leader) { if $0 != nil { isAnswered = true } }
             }
             return isAnswered
         }

@@ -91,7 +91,7 @@ extension PromotionDrill {
         let (node, home) = machine(id)
         guard node.isUp, random.chance(1, in: 3) else { return }
         try home.crash(node, losing: .power, reason: "power loss in a promotion")
-        old.note(.interrupted)
+        old.sites.note(.interrupted)
     }
 
     // MARK: Starts
@@ -115,7 +115,7 @@ extension PromotionDrill {
         case .returning(let departure, let pledge):
             // Its state and log are still there, as it has set them aside.
             move(node, to: old, as: .frozen(survivors: pledge, end: departure.end ?? LogEnd(term: .zero, index: .zero)))
-            old.note(.recalled)
+            old.sites.note(.recalled)
         case .ordinary, .frozen, .superseded: break
         }
     }

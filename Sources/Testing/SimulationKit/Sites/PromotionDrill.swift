@@ -42,17 +42,17 @@ final class PromotionDrill {
     func run() throws(InvariantViolation) {
         first.sites.isStaffed = false
         for _ in 0..<random.pick([2, 2, 3]) { old = try surviveDisaster() }
-        for _ in leftovers { old.note(.returnedLate) }
+        for _ in leftovers { old.sites.note(.returnedLate) }
         try fence(leftovers.map { machine($0).node })
-        try old.stopClients()
-        for cluster in first.sites.successors { try cluster.checkEnd() }
+        try old.healing.stopClients()
+        for cluster in first.sites.successors { try cluster.healing.checkEnd() }
     }
 
     /// - Returns: the cluster that serves afterwards.
     private func surviveDisaster() throws(InvariantViolation) -> Simulation {
-        if old !== first { old.note(.struckAgain) }
-        try old.stopClients()
-        old.resumeClients()
+        if old !== first { old.sites.note(.struckAgain) }
+        try old.healing.stopClients()
+        old.clients.resumeClients()
         let saved = drawSurvivors()
         survivors = saved.map(\.id).sorted()
         let lost = old.healthyMembers.filter { !survivors.contains($0.id) }
@@ -62,12 +62,12 @@ final class PromotionDrill {
         // Lost bodies are never healed here, so later on a file no longer shows that its object can be read.
         if old === first { stage() }
         let cut = try strike(saved, lost)
-        old.workload.isStaging = false
+        old.clients.workload.isStaging = false
         losesFounder = saved.count > 1 && random.chance(1, in: 3)
         chosen = nil
         let succession = try promote()
         let successor = machine(succession.founder).home
-        try advance(.promotionsKeepWrites, for: "all survivors to vote") { successor.voters.map(\.id) == survivors }
+        try advance(.promotionsKeepWrites, for: "all survivors to vote") { successor.sites.voters.map(\.id) == survivors }
         chosen = successor
         if old === first { try old.resume { try publish(in: successor) } }
 
@@ -87,7 +87,7 @@ final class PromotionDrill {
         for node in lost where node.profile.role == .member && !leftovers.contains(node.id) {
             try rejoin(node, successor, succession)
         }
-        if layout == .standby { try successor.switchSites() }
+        if layout == .standby { try successor.sites.switchSites() }
         return successor
     }
 
@@ -103,7 +103,7 @@ final class PromotionDrill {
     }
 
     func advance(_ invariant: Invariant, for what: String, until isDone: () -> Bool) throws(InvariantViolation) {
-        let deadline = old.now + Simulation.patienceMicroseconds
+        let deadline = old.now + SimulatedSites.patienceMicroseconds
         while !isDone() {
             try ensure(invariant, old.now < deadline, "waited in vain for \(what)")
             try advance()
@@ -113,9 +113,9 @@ final class PromotionDrill {
     // MARK: The disaster
 
     private func drawSurvivors() -> [SimulatedNode] {
-        if layout.sites.count > 1 { return old.drawMinoritySite(layout) }
-        let majority = old.voters.shuffled(using: &random).prefix(old.voters.count / 2 + 1).map(\.id)
-        return old.fullMembers.filter { !majority.contains($0.id) }
+        if layout.sites.count > 1 { return old.sites.drawMinoritySite(layout) }
+        let majority = old.sites.voters.shuffled(using: &random).prefix(old.sites.voters.count / 2 + 1).map(\.id)
+        return old.sites.fullMembers.filter { !majority.contains($0.id) }
     }
 
     /// The survivors lose the others one by one, so their logs differ. The others go on without them, or lose their power.
@@ -125,7 +125,7 @@ final class PromotionDrill {
         old.noteFault("only \(survivors) survive")
         var cut: [Link] = []
         for node in saved.shuffled(using: &random) {
-            if let leader = old.leader() { old.burst(on: leader, count: 2) }
+            if let leader = old.leader() { old.clients.burst(on: leader, count: 2) }
             try old.run(for: UInt64(random.next(in: 0...100_000)))
             let links = Link.between([node.number], lost.map(\.number))
             old.network.cut(links)
@@ -139,7 +139,7 @@ final class PromotionDrill {
     /// The link comes back when one survivor is frozen. The operator reinstates that node.
     private func giveUp(_ saved: [SimulatedNode]) throws(InvariantViolation) {
         // The voters have to stay who they are for the real disaster.
-        try old.insist(on: .changeTopology(.pause(milliseconds: .max)), .convergesWhenHealed)
+        try old.sites.insist(on: .changeTopology(.pause(milliseconds: .max)), .convergesWhenHealed)
         let cut = old.links(around: saved)
         old.network.cut(cut)
         var promotion: Promotion?
@@ -152,10 +152,10 @@ final class PromotionDrill {
         old.reconnectAll()
         try advance(.convergesWhenHealed, for: "the frozen node to run") { saved.allSatisfy(\.isUp) }
         try reinstate(survivors[0], abandoning: nil)
-        try old.stopClients()
-        try old.insist(on: .changeTopology(.resume), .convergesWhenHealed)
-        old.resumeClients()
-        old.note(.thawed)
+        try old.healing.stopClients()
+        try old.sites.insist(on: .changeTopology(.resume), .convergesWhenHealed)
+        old.clients.resumeClients()
+        old.sites.note(.thawed)
     }
 
     // MARK: The operator
@@ -169,7 +169,7 @@ final class PromotionDrill {
 
     /// Each attempt goes to any survivor and is interrupted after one call, so the command has to continue from everywhere.
     private func promote() throws(InvariantViolation) -> Succession {
-        let deadline = old.now + Simulation.patienceMicroseconds
+        let deadline = old.now + SimulatedSites.patienceMicroseconds
         var last = ""
         while old.now < deadline {
             try advance()
@@ -210,9 +210,9 @@ final class PromotionDrill {
 
     private func rejoin(_ node: SimulatedNode, _ successor: Simulation, _ succession: Succession) throws(InvariantViolation) {
         try checkLostChanges(of: node, succession)
-        var request = successor.joinRequest(node.incarnation, node.profile, .member)
+        var request = successor.sites.joinRequest(node.incarnation, node.profile, .member)
         request.node = node.id
-        try successor.insist(on: .join(request), .convergesWhenHealed)
+        try successor.sites.insist(on: .join(request), .convergesWhenHealed)
         guard let target = survivors.compactMap({ report(of: $0) }).max(by: { $0.epoch < $1.epoch }) else {
             throw InvariantViolation(.convergesWhenHealed, "no survivor answers node \(node.id)")
         }
@@ -226,6 +226,6 @@ final class PromotionDrill {
         }
         node.stance.fence = rejoiner.fence(joining: target)
         move(node, to: successor, as: .following(Standing.Departure(followed, end: nil, start: node.startCount)))
-        old.note(.rejoined)
+        old.sites.note(.rejoined)
     }
 }

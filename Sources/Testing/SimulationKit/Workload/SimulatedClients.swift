@@ -4,8 +4,24 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-extension Simulation {
+/// The clients, their calls, and the history that must be linearizable.
+final class SimulatedClients: SimulationPart {
+    /// Client numbers from this one on belong to the nodes' own tasks.
+    static let keeperClient = 1_000
+
+    var workload: Workload
+
+    init(_ simulation: Simulation, random: SeededRandom) {
+        workload = Workload(clientCount: simulation.settings.clientCount, settings: simulation.settings, random: random)
+        super.init(simulation)
+    }
+
     // MARK: Calling
+
+    func resumeClients() {
+        workload.isStopping = false
+        for client in workload.clients.indices { simulation.schedule(.client(client), after: 1_000) }
+    }
 
     func clientTurn(_ client: Int) {
         guard case .idle = workload.clients[client] else { return }
@@ -13,17 +29,17 @@ extension Simulation {
         guard let node = drawNode(), let action = workload.nextAction(of: client) else {
             return scheduleTurn(client, 20_000)
         }
-        if let controlled = drawControlled(on: node) {
+        if let controlled = simulation.controls.drawControlled(on: node) {
             write(controlled, client, node)
-        } else if workload.isStaging, bodyRandom.chance(1, in: 3) {
+        } else if workload.isStaging, simulation.bodies.random.chance(1, in: 3) {
             let put = Action.put(PromotionDrill.staged, value: 0, condition: .none)
-            if !beginUpload(put, of: client, node) { scheduleTurn(client, 20_000) }
+            if !simulation.bodies.beginUpload(put, of: client, node) { scheduleTurn(client, 20_000) }
         } else if workload.isSetUp, workload.random.chance(1, in: 16) {
             write(drawSideChange(on: node), client, node)
         } else if action.isRead {
             read(action, client, node)
-        } else if settings.hasBodies, action.putsBody, bodyRandom.chance(1, in: 2) {
-            if !beginUpload(action, of: client, node) { scheduleTurn(client, 20_000) }
+        } else if settings.hasBodies, action.putsBody, simulation.bodies.random.chance(1, in: 2) {
+            if !simulation.bodies.beginUpload(action, of: client, node) { scheduleTurn(client, 20_000) }
         } else {
             write(action, client, node)
         }
@@ -38,23 +54,23 @@ extension Simulation {
     }
 
     private func scheduleTurn(_ client: Int, _ delayMax: Int) {
-        schedule(.client(client), after: UInt64(workload.random.next(in: 500...delayMax)))
+        simulation.schedule(.client(client), after: UInt64(workload.random.next(in: 500...delayMax)))
     }
 
     /// Mostly any node that is up, often the one that leads.
     private func drawNode() -> SimulatedNode? {
         // When all is well they know who is a member.
-        let known = isHealing ? healthyMembers : nodes
+        let known = isHealing ? simulation.healthyMembers : nodes
         let candidates = known.filter { $0.isUp && $0.cluster != nil }
-        if workload.random.chance(1, in: 3), let leader = leader() { return leader }
+        if workload.random.chance(1, in: 3), let leader = simulation.leader() { return leader }
         return candidates.randomElement(using: &workload.random)
     }
 
     private func begin(_ call: Workload.Call) -> RequestToken {
-        tokenCount += 1
-        workload.calls[tokenCount] = call
-        if workload.clients.indices.contains(call.client) { workload.clients[call.client] = .waits(tokenCount) }
-        return RequestToken(tokenCount)
+        simulation.tokenCount += 1
+        workload.calls[simulation.tokenCount] = call
+        if workload.clients.indices.contains(call.client) { workload.clients[call.client] = .waits(simulation.tokenCount) }
+        return RequestToken(simulation.tokenCount)
     }
 
     private func deadline(_ node: SimulatedNode) -> ClockReading {
@@ -71,7 +87,7 @@ extension Simulation {
         // As the engine does: what some member's build could not apply is not proposed.
         let version = node.version
         guard version >= payload.neededVersion else {
-            statistics.tooNewCount += 1
+            simulation.statistics.tooNewCount += 1
             return clientIsFree(client)
         }
         var action = action
@@ -85,7 +101,7 @@ extension Simulation {
             Workload.Call(
                 client: client, node: node.reference, action: action, invoked: now,
                 committedAtCall: checker?.committed.last ?? .zero, level: level, number: number, body: held?.body))
-        trace.mix(number)
+        simulation.trace.mix(number)
         request(
             .propose(
                 Proposal(token: token, operation: operation.encoded, level: level, deadline: deadline(node))),
@@ -108,7 +124,7 @@ extension Simulation {
 
     /// A request reaches its node a moment later; one that is paused finds it when it goes on.
     private func request(_ event: ReplicaEvent, _ node: SimulatedNode) {
-        schedule(.replica(event), on: node, after: UInt64(workload.random.next(in: 20...200)))
+        simulation.schedule(.replica(event), on: node, after: UInt64(workload.random.next(in: 20...200)))
     }
 
     // MARK: Calls of tasks
@@ -117,7 +133,7 @@ extension Simulation {
         _ payload: MetadataOperation.Payload, _ attempt: RequestAttempt? = nil, on node: SimulatedNode,
         then: @escaping (Result<MetadataReply, EngineError>?) throws -> Void
     ) {
-        guard node.version >= payload.neededVersion else { return soon(on: node) { try then(nil) } }
+        guard node.version >= payload.neededVersion else { return simulation.soon(on: node) { try then(nil) } }
         workload.operationCount += 1
         var call = taskCall(.controlled(payload), node)
         (call.number, call.then) = (workload.operationCount, then)
@@ -168,27 +184,29 @@ extension Simulation {
     func completed(
         _ token: RequestToken, _ outcome: ProposalOutcome, _ node: SimulatedNode
     ) throws(InvariantViolation) {
-        if let call = restores.calls.removeValue(forKey: token.rawValue) { return try completed(call, outcome) }
+        if let call = simulation.restores.calls.removeValue(forKey: token.rawValue) {
+            return try simulation.restores.completed(call, outcome)
+        }
         let call = try take(token)
         try checker?.answered(call.number, outcome, level: call.level, at: now)
         switch outcome {
         case .committed(_, let result):
-            statistics.acknowledgedCount += 1
+            simulation.statistics.acknowledgedCount += 1
             try record(call, result)
         case .accepted: break
         case .refused:
-            statistics.refusedCount += 1
-            if let body = call.body, let process = node.process { try discard(body, node, process) }
+            simulation.statistics.refusedCount += 1
+            if let body = call.body, let process = node.process { try simulation.bodies.discard(body, node, process) }
         case .unknown:
-            statistics.unknownCount += 1
+            simulation.statistics.unknownCount += 1
             recordUnknown(call)
         }
-        if case .abandon = call.action { abandoned(node) }
-        workerHeard(outcome, of: call, node)
+        if case .abandon = call.action { simulation.bodies.abandoned(node) }
+        simulation.controls.workerHeard(outcome, of: call, node)
         guard let then = call.then else { return }
         var result: Result<MetadataReply, EngineError>?
         if case .committed(_, let outcome) = outcome { result = outcome.results.first }
-        try resume { try then(result) }
+        try simulation.resume { try then(result) }
     }
 
     /// A process is gone: its clients never learn what came of their calls.
@@ -198,7 +216,7 @@ extension Simulation {
             let call = try take(RequestToken(token))
             if !call.action.isRead {
                 try checker?.clients.answer(call.number)
-                statistics.unknownCount += 1
+                simulation.statistics.unknownCount += 1
                 recordUnknown(call)
             }
         }
@@ -213,7 +231,7 @@ extension Simulation {
     ) throws(InvariantViolation) {
         let call = try take(token)
         guard let request = call.read, case .ready(let index) = outcome else { return }
-        statistics.readCount += 1
+        simulation.statistics.readCount += 1
         var boundStart: UInt64?
         if case .boundedStaleness(let bound) = request.consistency {
             let local = node.clock.local(at: now)
@@ -224,7 +242,7 @@ extension Simulation {
             boundStart: boundStart)
         // Others may see what is past.
         guard request.consistency == .linearizable else { return }
-        if let then = call.then { try resume { try then(nil) } } else { try recordRead(call, node) }
+        if let then = call.then { try simulation.resume { try then(nil) } } else { try recordRead(call, node) }
     }
 
     // MARK: The history
@@ -238,7 +256,7 @@ extension Simulation {
             (.putMoving, .change(.failure(let error))) where call.body != nil && error.code == .unavailable,
             (.putPart, .change(.failure(let error))) where call.body != nil && error.code == .unavailable:
             // The members were others when it was named, or it came too late.
-            statistics.refusedBodyCount += 1
+            simulation.statistics.refusedBodyCount += 1
         case (.abandon, .change(.success)), (.controlled, _): break
         case (.putPart, .change(.success)):
             workload.uploads[call.client]?.part = EntityTag(high: 0, low: call.number)
@@ -300,7 +318,7 @@ extension Simulation {
                 guard let bucket = try reader.bucket(named: object.bucket) else { throw .failed(EngineError(.noSuchBucket)) }
                 let found = try reader.newest(of: Action.key(object.key), in: bucket)
                 if let record = found?.record, let id = record.bodyID {
-                    readBody(StoredBody(id: id, length: record.size), node)
+                    simulation.bodies.readBody(StoredBody(id: id, length: record.size), node)
                 }
                 let value = found.flatMap { $0.record.flags.contains(.isDeleteMarker) ? nil : Action.value($0.record.etag) }
                 add(.get, object, call, value.map { .value($0) } ?? .absent)
@@ -371,5 +389,42 @@ extension Simulation {
             addObject(.get, KeyedHistory.Object(bucket: bucket, key: key), call, value.map { .value($0) } ?? .absent)
         }
         if bucket == Workload.smallBucket { addSmall(.list, call, .listing(listed)) }
+    }
+
+    func checkHistory() throws(InvariantViolation) {
+        switch workload.objects.check() {
+        case .linearizable:
+            if simulation.statistics.acknowledgedCount > Workload.setUpActionCount { tally.count(.linearizable) }
+        case .violation(let object, let violation):
+            throw InvariantViolation(.linearizable, "the history of \(object) has no order:\n\(violation)")
+        case .unknown(let objects): simulation.statistics.undecidedCount += objects.count
+        }
+        switch LinearizabilityChecker(BucketModel(), stepCountMax: 300_000).check(workload.small) {
+        case .linearizable: break
+        case .violation(let violation):
+            throw InvariantViolation(.linearizable, "the history of the small bucket has no order:\n\(violation)")
+        case .unknown: simulation.statistics.undecidedCount += 1
+        }
+    }
+
+    /// For each key a restore is one write: of the value in the file, or of nothing.
+    func recordRestore(of values: [KeyedHistory.Object: UInt64], invoked: UInt64, isKnown: Bool) {
+        // No client's.
+        let client = -1
+        for bucket in Workload.buckets {
+            for key in Workload.keys(of: bucket) {
+                let object = KeyedHistory.Object(bucket: bucket, key: key)
+                let operation = HistoryOperation<RegisterModel>(
+                    client: client, call: .restore(values[object]), invoked: invoked, reply: isKnown ? .done : nil, at: now
+                )
+                workload.objects.add(operation, on: object)
+            }
+        }
+        let small = Workload.keys(of: Workload.smallBucket).sorted().compactMap { key in
+            values[KeyedHistory.Object(bucket: Workload.smallBucket, key: key)].map { BucketModel.Object(key: key, value: $0) }
+        }
+        workload.small.append(
+            HistoryOperation(
+                client: client, call: .restore(small), invoked: invoked, reply: isKnown ? .done : nil, at: now))
     }
 }

@@ -1,16 +1,23 @@
 import Raft
 import ReplicaCore
 
-extension Simulation {
+/// Checks that the majority's time on each node includes the true time.
+final class MajorityTimeCheck: SimulatedFeature {
     /// Readings and round trips are cut to whole milliseconds, on the node that asks and on the one that answers.
     static let roundingMilliseconds = 4
 
+    override var isEnabled: Bool { settings.faults.isDisjoint(with: .unsteadyClocks) }
+
+    override func willHandle(_ event: ReplicaEvent, _ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
+        if case .tick = event { try checkTime(of: node, process.replica.local) }
+    }
+
     /// Compares what a node has just made of the members' clocks with the true time, which only the simulation knows.
-    func checkTime(of node: SimulatedNode, _ local: LocalNode) throws(InvariantViolation) {
-        guard settings.faults.isDisjoint(with: .unsteadyClocks), let majority = local.majorityClock else { return }
+    private func checkTime(of node: SimulatedNode, _ local: LocalNode) throws(InvariantViolation) {
+        guard let majority = local.majorityClock else { return }
         var hasWrongClock = false
         for voters in [local.core.configuration.voters, local.core.configuration.outgoingVoters] {
-            let wrongCount = voters.count { self.node($0)?.clock.wasStepped == true }
+            let wrongCount = voters.count { simulation.node($0)?.clock.wasStepped == true }
             guard wrongCount <= voters.count / 2 else { return }
             hasWrongClock = hasWrongClock || wrongCount > 0
         }

@@ -6,12 +6,14 @@ import ReplicaCore
 
 /// What goes wrong, and when. Each fault draws from a source of its own, made from the seed and the fault's number, so that leaving one
 /// out does not turn the others into different ones.
-extension Simulation {
+final class SimulatedFaults: SimulationPart {
     private static let sudden: [FaultClasses] = [
         .resets, .oneWayLoss, .partitions, .kills, .powerLoss, .stopsInsideIO, .crashStorms, .pauses, .wipedDisks, .diskErrors,
         .fullDisks, .diskStalls, .damage, .damagedSnapshots, .clockSteps, .clockFreezes, .membership, .transfers,
         .forcedSnapshots, .damagedStores, .siteCuts, .slowDisks, .deaths,
     ]
+
+    private(set) var faultCount = 0
 
     func causeFault() throws(InvariantViolation) {
         guard !isHealing else { return }
@@ -19,54 +21,54 @@ extension Simulation {
         var random = SeededRandom(seed: settings.seed &+ UInt64(faultCount) &* 0x9e37_79b9_7f4a_7c15)
         // The autopilot acts only if a leader lasts for longer than the plan's waits.
         let spacing: UInt64 = settings.layout == nil ? 1 : 3
-        schedule(.fault, after: spacing * UInt64(random.pick([20_000, 60_000, 150_000]) + random.next(below: 50_000)))
+        simulation.schedule(
+            .fault, after: spacing * UInt64(random.pick([20_000, 60_000, 150_000]) + random.next(below: 50_000)))
         guard settings.happens(fault: faultCount) else { return }
         let kinds = Self.sudden.filter { settings.faults.contains($0) }
         // Another weather is among them.
         let place = random.next(below: kinds.count + 1)
-        guard place < kinds.count else { return drawWeather() }
+        guard place < kinds.count else { return simulation.drawWeather() }
         guard let node = nodes.filter({ $0.condition == .serves }).randomElement(using: &random) else { return }
-        statistics.faultCount += 1
+        simulation.statistics.faultCount += 1
         try cause(kinds[place], node, &random)
     }
 
     private func cause(
         _ kind: FaultClasses, _ node: SimulatedNode, _ random: inout SeededRandom
     ) throws(InvariantViolation) {
-        noteFault("\(faultCount): \(kind.names.joined()), node \(node.number)")
+        simulation.noteFault("\(faultCount): \(kind.names.joined()), node \(node.number)")
         switch kind {
         case .resets, .oneWayLoss, .partitions: causeNetworkFault(kind, node, &random)
         case .kills, .powerLoss:
-            try crash(node, losing: kind == .kills ? .kill : .power, reason: kind == .kills ? "killed" : "power loss")
+            try simulation.crash(
+                node, losing: kind == .kills ? .kill : .power, reason: kind == .kills ? "killed" : "power loss")
         case .crashStorms: try crashMany(&random)
-        case .siteCuts, .slowDisks, .deaths: try causeSiteFault(kind, node, &random)
+        case .siteCuts, .slowDisks, .deaths: try simulation.sites.causeSiteFault(kind, node, &random)
         case .pauses: pause(node, &random)
         case .wipedDisks: try wipe(node)
-        case .damagedStores: try damageStore(node)
+        case .damagedStores: try simulation.snapshots.damageStore(node)
         case .stopsInsideIO, .diskErrors, .fullDisks, .diskStalls, .damage, .damagedSnapshots:
             causeDiskFault(kind, node, &random)
-        case .clockSteps where settings.hasControls: setMinorityClock(yearsOff: random.pick([-1, -1, 0, 1, 1]))
+        case .clockSteps where settings.hasControls:
+            simulation.controls.setMinorityClock(yearsOff: random.pick([-1, -1, 0, 1, 1]))
         // Tokens, pauses and marks end by the majority's time.
         case .clockSteps where settings.layout != nil && node.number > 1: break
         case .clockSteps: node.clock.stepWall(byMilliseconds: Int64(random.next(in: -3_600_000...3_600_000)))
         case .clockFreezes:
             node.clock.setRate(0, at: now)
-            schedule(.mend(.clockRate(node: node.number)), after: UInt64(random.next(in: 20_000...800_000)))
-        case .membership: changeMembers(&random)
-        case .transfers: ask(.transferLeadership(to: random.pick(nodes).id), leader() ?? node)
+            simulation.schedule(.mend(.clockRate(node: node.number)), after: UInt64(random.next(in: 20_000...800_000)))
+        case .membership: simulation.operators.changeMembers(&random)
+        case .transfers: simulation.operators.ask(.transferLeadership(to: random.pick(nodes).id), simulation.leader() ?? node)
         case .forcedSnapshots:
             switch random.next(below: 5) {
-            case 0: try feed(.snapshotOutdated(isUrgent: random.chance(1, in: 2)), to: node)
-            case 1: try feed(.logFillsDisk, to: node)
-            case 2: try feed(.logSpace(spareByteCount: 0), to: leader() ?? node)
-            default: ask(.takeSnapshot, node)
+            case 0: try simulation.feed(.snapshotOutdated(isUrgent: random.chance(1, in: 2)), to: node)
+            case 1: try simulation.feed(.logFillsDisk, to: node)
+            case 2: try simulation.feed(.logSpace(spareByteCount: 0), to: simulation.leader() ?? node)
+            default: simulation.operators.ask(.takeSnapshot, node)
             }
         default: preconditionFailure("a fault that does not come suddenly")
         }
     }
-
-    /// Puts a line that concerns no single node into the trace.
-    func noteFault(_ text: String) { trace.note(.fault(text), node: 0, at: now) }
 
     // MARK: Network
 
@@ -75,7 +77,7 @@ extension Simulation {
         guard let other = others.randomElement(using: &random) else { return }
         let links: [Link]
         switch kind {
-        case .resets: return resetConnection(node, other)
+        case .resets: return simulation.resetConnection(node, other)
         case .oneWayLoss:
             links =
                 switch random.next(below: 3) {
@@ -85,7 +87,7 @@ extension Simulation {
                 }
         default:
             let numbers = nodes.map(\.number).shuffled(using: &random)
-            if random.chance(1, in: 3) { burst(on: node, count: random.next(in: 5...40)) }
+            if random.chance(1, in: 3) { clients.burst(on: node, count: random.next(in: 5...40)) }
             links =
                 switch random.next(below: 3) {
                 case 0: Link.between(Array(numbers.prefix(numbers.count / 2)), Array(numbers.dropFirst(numbers.count / 2)))
@@ -95,13 +97,14 @@ extension Simulation {
         }
         // Now and then both ends see at once that the way is gone.
         if random.chance(1, in: 2) { loseConnections(links) }
-        network.cut(links)
-        schedule(.mend(.links(links)), after: UInt64(random.pick([30_000, 200_000, 600_000]) + random.next(below: 100_000)))
+        simulation.network.cut(links)
+        simulation.schedule(
+            .mend(.links(links)), after: UInt64(random.pick([30_000, 200_000, 600_000]) + random.next(below: 100_000)))
     }
 
     private func loseConnections(_ links: [Link]) {
         for link in links where nodes.indices.contains(link.from - 1) && nodes.indices.contains(link.to - 1) {
-            tellLost(nodes[link.from - 1], NodeID(UInt64(link.to)))
+            simulation.tellLost(nodes[link.from - 1], NodeID(UInt64(link.to)))
         }
     }
 
@@ -110,7 +113,7 @@ extension Simulation {
     private func crashMany(_ random: inout SeededRandom) throws(InvariantViolation) {
         let isAll = random.chance(1, in: 3)
         for node in nodes where node.condition == .serves && (isAll || random.chance(1, in: 2)) {
-            try crash(node, losing: random.chance(1, in: 2) ? .kill : .power, reason: "a storm of crashes")
+            try simulation.crash(node, losing: random.chance(1, in: 2) ? .kill : .power, reason: "a storm of crashes")
         }
     }
 
@@ -122,15 +125,15 @@ extension Simulation {
     private func wipe(_ node: SimulatedNode) throws(InvariantViolation) {
         // Before there is a cluster there is nothing to lose.
         guard checker == nil || canLose(node) else { return }
-        try stop(node, losing: .power, reason: "its disk is wiped")
+        try simulation.stop(node, losing: .power, reason: "its disk is wiped")
         // A disk that never was a member's is missed by nobody.
         let wasMember = checker?.reference.state.members.contains { $0.identity == node.identity } ?? false
-        node.resetDisk(incarnation: random.next() | 1)
+        node.resetDisk(incarnation: simulation.random.next() | 1)
         node.isWiped = node.isWiped || wasMember
         checker?.wiped(node.id, wasMember: wasMember)
         if !wasMember { checker?.bodies.forgot(node.number) }
-        try checkBodiesExist("the disk of node \(node.number) is wiped")
-        scheduleRestart(node)
+        try simulation.bodies.checkBodiesExist("the disk of node \(node.number) is wiped")
+        simulation.scheduleRestart(node)
     }
 
     /// Whether the cluster is sure to have everything without this node: of each half of every configuration that may be in force a
@@ -141,14 +144,15 @@ extension Simulation {
         // Were it the only one that knows of the cluster, the others would rightly found another one.
         guard nodes.contains(where: { $0 !== node && $0.cluster != nil && !$0.isWiped }) else { return false }
         // No fault of this kind while members change: then a majority is that of two configurations.
-        guard let newest = newestConfiguration, !newest.isJoint else { return false }
+        guard let newest = simulation.newestConfiguration, !newest.isJoint else { return false }
         let isChanging = checker.views.contains { !$0.unappliedChanges.isEmpty }
         guard !isChanging else { return false }
         // The autopilot leaves two dead voters to the operator, and any spare may be about to vote.
-        if settings.layout != nil, healthyMembers.count < newest.members.count { return false }
+        if settings.layout != nil, simulation.healthyMembers.count < newest.members.count { return false }
         let gone = newest.voters.count { id in
-            guard let voter = self.node(id) else { return true }
-            return voter === node || voter.condition != .serves || voter.isWiped || voter.isDamaged || hasDamagedBody(voter)
+            guard let voter = simulation.node(id) else { return true }
+            return voter === node || voter.condition != .serves || voter.isWiped || voter.isDamaged
+                || simulation.bodies.hasDamagedBody(voter)
                 || voter.hasDamagedStore
         }
         return gone <= (newest.voters.count - 1) / 2
@@ -169,11 +173,11 @@ extension Simulation {
         case .fullDisks:
             fileSystem.setAvailableByteCount(UInt64(random.next(below: 40_000)))
             node.isDiskFull = true
-            schedule(.mend(.diskSpace(node: node.number)), after: UInt64(random.next(in: 50_000...1_000_000)))
+            simulation.schedule(.mend(.diskSpace(node: node.number)), after: UInt64(random.next(in: 50_000...1_000_000)))
         case .diskStalls:
             let slowness = UInt64(random.pick([20, 200, 2_000]))
             if random.chance(1, in: 3) { node.applierSlowness = slowness } else { node.diskSlowness = slowness }
-            schedule(.mend(.diskSpeed(node: node.number)), after: UInt64(random.next(in: 50_000...1_500_000)))
+            simulation.schedule(.mend(.diskSpeed(node: node.number)), after: UInt64(random.next(in: 50_000...1_500_000)))
         case .damage: damageLog(node, &random)
         default:
             if node.reception?.chunks.isEmpty == false, random.chance(1, in: 2) {
@@ -212,8 +216,8 @@ extension Simulation {
         switch repair {
         case .links(let links):
             guard !isHealing else { return }
-            network.mend(links)
-            reconnectAll()
+            simulation.network.mend(links)
+            simulation.reconnectAll()
         case .clockRate(let number): restoreClock(nodes[number - 1])
         case .diskSpeed(let number):
             nodes[number - 1].diskSlowness = 1

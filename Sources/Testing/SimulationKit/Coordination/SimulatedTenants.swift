@@ -4,41 +4,51 @@ import MetadataState
 
 /// Fills and raises allowances under the other clients of these runs, creates and deletes users that hold long leases, and sends
 /// writes that depend on one account's access records. `TenantsOracle` judges them.
-extension Simulation {
+final class SimulatedTenants: SimulatedFeature {
     private static let accountNumbers = ["000000000001", "000000000002"]
 
-    func tenantsTurn() {
+    override var isEnabled: Bool { settings.hasCoordination }
+
+    override func begin() { step() }
+
+    override func step() {
         guard !isHealing else { return }
-        after(10...80) { [self] in
-            tenantsTurn()
-            guard !isHealing, workload.isSetUp, let node = anyNode(), node.version >= .tenants else { return }
-            if coordination.random.chance(1, in: 12) { try TenantsOracle.recount(node.reader.reader, tally) }
+        simulation.after(10...80) { [self] in
+            step()
+            guard !isHealing, clients.workload.isSetUp, let node = simulation.anyNode(), node.version >= .tenants else {
+                return
+            }
+            if simulation.taskRandom.chance(1, in: 12) { try TenantsOracle.recount(node.reader.reader, tally) }
             guard let change = try drawTenantChange(on: node) else { return }
-            if change.opType == .grantUserLease || change.opType == .createBucket { return submit(.change(change)) }
-            after(0...100, on: node) { self.propose(.change(change), on: node) { _ in } }
+            if change.opType == .grantUserLease || change.opType == .createBucket {
+                return simulation.coordination.submit(.change(change))
+            }
+            simulation.after(0...100, on: node) { self.clients.propose(.change(change), on: node) { _ in } }
         }
     }
 
     /// Their leases would outlast the run, so they end only if the keeper notices this.
     func deleteUsers() throws {
-        guard let node = anyNode() else { return }
+        guard let node = simulation.anyNode() else { return }
         for account in Self.accountNumbers {
             let changes = try users(of: account, node.reader).map { AccessChange(key: $0, value: nil) }
-            if !changes.isEmpty { propose(.change(try accessChange(changes, of: account, node.reader)), on: node) { _ in } }
+            if !changes.isEmpty {
+                clients.propose(.change(try accessChange(changes, of: account, node.reader)), on: node) { _ in }
+            }
         }
     }
 
     private func drawTenantChange(on node: SimulatedNode) throws -> MetadataChange? {
         let (reader, owner) = (node.reader, CoordinatedState.owner)
-        let account = coordination.random.pick(Self.accountNumbers)
+        let account = simulation.taskRandom.pick(Self.accountNumbers)
         let user = try users(of: account, reader).first
-        switch coordination.random.next(below: 12) {
+        switch simulation.taskRandom.next(below: 12) {
         case 0..<3:
-            let payer = coordination.random.pick([owner, owner, Self.partedOwner]).canonicalID
+            let payer = simulation.taskRandom.pick([owner, owner, SimulatedParts.partedOwner]).canonicalID
             let used: UInt64 = try reader.accountQuotas().first { $0.owner == payer }?.record.metadata.byteCount ?? 0
             let allowances: [UInt64?] = [nil, used, used + 500, 1 << 30, 1 << 30, 1 << 30, 1 << 30]
-            return SetQuota(.account, payer, quota: Quota(metadataByteCountMax: coordination.random.pick(allowances))).change
-        case 3, 4: return try census(on: node)?.change
+            return SetQuota(.account, payer, quota: Quota(metadataByteCountMax: simulation.taskRandom.pick(allowances))).change
+        case 3, 4: return try simulation.controls.census(on: node)?.change
         case 5..<8:
             // As in IAM, no id is used twice.
             let change = AccessChange(key: user ?? "\(account)/\(now)", value: user == nil ? [1] : nil)

@@ -5,22 +5,22 @@ import Raft
 import ReplicaCore
 
 /// Collectors, and the operators who take and drop claims.
-extension Simulation {
+extension SimulatedOutside {
     /// Each collector believes its own clock, however wrong, because no named or claimed copy may depend on the time.
     func collect(in store: String, on node: SimulatedNode) throws {
         guard let state = node.process?.machine.outside, state[store: store] != nil else { return }
-        let oracle = outside.oracle
+        let oracle = self.oracle
         let passed = node.clock.wallMilliseconds(at: now) + (isHealing ? 30 * LifecycleDay.real.milliseconds : 0)
-        let applied = healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
+        let applied = simulation.healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
         oracle.appliedByAll = max(oracle.appliedByAll, applied)
         let isCurrent = node.version >= .lastGoodCopy
         let round = CollectionRound(
-            store: store, lineage: state.lineage, keepMilliseconds: outside.keepMilliseconds, passed: passed,
-            appliedByAll: applied.rawValue, token: outside.random.next(), notesClaims: isCurrent,
-            limit: isCurrent ? outside.limit : DeletionLimit())
+            store: store, lineage: state.lineage, keepMilliseconds: keepMilliseconds, passed: passed,
+            appliedByAll: applied.rawValue, token: random.next(), notesClaims: isCurrent,
+            limit: isCurrent ? limit : DeletionLimit())
         try drive(ReservationExpiry.steps(before: passed - 400), in: store, on: node)
         let lasting = try lastingFault(of: store, on: node)
-        let wrong = WrongAnswers(seed: outside.random.next(), lasting: lasting, oracle)
+        let wrong = WrongAnswers(seed: random.next(), lasting: lasting, oracle)
         try drive(round.steps, in: store, on: node, wrong: wrong) { report in
             guard let report else {
                 // The server does this only if the store is full, but it must be safe after any failure.
@@ -42,9 +42,9 @@ extension Simulation {
         let backups = try node.reader.notedClaims(in: store).filter { $0.name.hasPrefix("backup-") }
         let released = try node.reader.releasedCopies(in: store, after: nil, countMax: .max)
         let isAtStake = backups.contains { released.contains(where: $0.holds) }
-        return switch isHealing && !isAtStake ? Int.max : outside.random.next(below: isAtStake ? 4 : 20) {
+        return switch isHealing && !isAtStake ? Int.max : random.next(below: isAtStake ? 4 : 20) {
         case 0: .empty
-        case 1: .stale(outside.earlier[store] ?? SimulatedBucket())
+        case 1: .stale(earlier[store] ?? SimulatedBucket())
         // Nothing can protect a claim that no listing has ever shown.
         case 2: .short(backups)
         default: nil
@@ -54,8 +54,8 @@ extension Simulation {
     /// All nodes use the same bucket, so none may take it for a copy, however stale its state is.
     func stamp(_ store: String, on node: SimulatedNode) throws {
         guard node.version >= .lastGoodCopy, let lineages = node.process?.machine.outside?.lineages else { return }
-        let oracle = outside.oracle
-        try drive(StoreStamp.renew(in: store, token: outside.random.next()), in: store, on: node) {
+        let oracle = self.oracle
+        try drive(StoreStamp.renew(in: store, token: random.next()), in: store, on: node) {
             if $0 == true { oracle.count(.stamped) }
         }
         guard let stamp = lineages[store: store].stamp else { return }
@@ -70,13 +70,12 @@ extension Simulation {
     // MARK: Claims
 
     func claimOrDrop(on node: SimulatedNode) throws {
-        guard outside.random.chance(1, in: 2) else {
-            for name in droppableClaims where outside.random.chance(2, in: 3) { try drop(name, on: node) }
+        guard random.chance(1, in: 2) else {
+            for name in droppableClaims where random.chance(2, in: 3) { try drop(name, on: node) }
             return
         }
-        if outside.saved.isEmpty || outside.random.chance(1, in: 2) { outside.saved = outside.saved.suffix(3) + [node.reader] }
-        let saved = outside.saved
-        try claim(outside.random.pick(saved), on: node)
+        if saved.isEmpty || random.chance(1, in: 2) { saved = saved.suffix(3) + [node.reader] }
+        try claim(random.pick(saved), on: node)
     }
 
     /// - Parameter then: gets whether all stores have accepted the claim.
@@ -85,12 +84,12 @@ extension Simulation {
         then: @escaping (Bool) throws -> Void = { _ in }
     ) throws {
         guard let state = try reader.outsideState() else { return try then(true) }
-        tokenCount += 1
-        let (index, oracle) = (try reader.appliedIndex(), outside.oracle)
+        simulation.tokenCount += 1
+        let (index, oracle) = (try reader.appliedIndex(), oracle)
         let taking =
             restore.map { ClaimTaking(restoringAs: $0.lineage, of: state.lineages, at: index) }
-            ?? ClaimTaking(backup: "backup-\(tokenCount)", of: state.lineages, at: index)
-        outside.claims[taking.name] = .some(restore)
+            ?? ClaimTaking(backup: "backup-\(simulation.tokenCount)", of: state.lineages, at: index)
+        claims[taking.name] = .some(restore)
         func take(in stores: ArraySlice<OutsideStoreRecord>) throws {
             guard let store = stores.first?.name else {
                 try oracle.accepted(taking.name, of: reader)
@@ -108,8 +107,8 @@ extension Simulation {
     /// Those of backups, and of restores that can no longer take effect. The cluster has to drop all others itself.
     private var droppableClaims: [String] {
         guard let reference = checker?.reference else { return [] }
-        let keys = SimulatedOutside.stores.flatMap { outside.oracle[$0].keys }
-        return outside.claims.filter { name, restore in
+        let keys = SimulatedOutside.stores.flatMap { oracle[$0].keys }
+        return claims.filter { name, restore in
             let (asked, accepted) = ("-\(name).asked", "-\(name).accepted")
             guard keys.contains(where: { $0.hasSuffix(asked) || $0.hasSuffix(accepted) }) else { return false }
             guard let restore else { return true }
@@ -118,22 +117,23 @@ extension Simulation {
     }
 
     private func drop(_ name: String, on node: SimulatedNode) throws {
-        outside.oracle.drop(name)
+        oracle.drop(name)
         for store in SimulatedOutside.stores { try drive(OutsideClaim.drop(name), in: store, on: node) }
     }
 
     // MARK: Healing
 
     func drainOutside() throws {
-        guard workload.isStopping, outside.oracle.obstacle != nil, let node = leader(), let state = outside.oracle.state else {
+        guard clients.workload.isStopping, oracle.obstacle != nil, let node = simulation.leader(), let state = oracle.state
+        else {
             return
         }
         // The collector now acts as if a month had passed, which would end the movers' reservations.
         if state.moves.count > 0 || state.jobCount > 0 { return try moveBodies(countMax: 8, on: node) }
         // Some rounds come first, when everything is due and only the claims protect it.
-        if outside.random.chance(2, in: 3), let name = droppableClaims.randomElement(using: &outside.random) {
+        if random.chance(2, in: 3), let name = droppableClaims.randomElement(using: &random) {
             return try drop(name, on: node)
         }
-        try collect(in: outside.random.pick(SimulatedOutside.stores), on: node)
+        try collect(in: random.pick(SimulatedOutside.stores), on: node)
     }
 }

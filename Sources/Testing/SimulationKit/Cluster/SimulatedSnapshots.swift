@@ -4,11 +4,15 @@ import Raft
 import ReplicaCore
 
 /// Snapshots on the nodes' disks, and their way from one to another.
-extension Simulation {
+final class SimulatedSnapshots: SimulationPart {
+    /// What the snapshots that were ever taken contain, by what names them.
+    private(set) var checkpoints: [SnapshotID: InMemoryStore.Checkpoint] = [:]
+    private var fingerprintCount: UInt64 = 0
+
     func takeSnapshot(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
         let state = process.machine.state
         guard state.genesis != nil, !process.pipeline.isBlocked else {
-            return try feed(.snapshotFailed(detail: "there is no state to be kept"), to: node)
+            return try simulation.feed(.snapshotFailed(detail: "there is no state to be kept"), to: node)
         }
         // A checkpoint flushes, so that what it contains is durable in the store as well.
         do {
@@ -19,24 +23,24 @@ extension Simulation {
         let id = SnapshotID(index: state.applied, term: state.term, fingerprint: fingerprintCount)
         let description = SnapshotDescription(
             id: id, configuration: state.configuration, version: state.version,
-            byteCount: UInt64(random.next(in: 1...6 * chunkByteCount)))
+            byteCount: UInt64(simulation.random.next(in: 1...6 * chunkByteCount)))
         let checkpoint = node.store.durableState()
         checkpoints[id] = checkpoint
         node.snapshots.append(StoredSnapshot(description: description, checkpoint: checkpoint))
-        try feed(.snapshotTaken(description), to: node)
+        try simulation.feed(.snapshotTaken(description), to: node)
     }
 
     func sendChunk(
         _ id: SnapshotID, _ number: UInt64, to receiver: NodeID, _ node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) {
         guard let snapshot = node.snapshots.first(where: { $0.description.id == id }), !snapshot.isDamaged else {
-            return try feed(.chunkUnreadable(id, to: receiver), to: node)
+            return try simulation.feed(.chunkUnreadable(id, to: receiver), to: node)
         }
         let chunkByteCount = UInt64(process.settings.snapshots.chunkByteCount)
         let byteCount = min(chunkByteCount, snapshot.description.byteCount - number * chunkByteCount)
         let bytes = SimulatedSnapshotBytes.chunk(number, of: id, byteCount: Int(byteCount))
         let chunk = SnapshotChunk(id: id, number: number, bytes: bytes)
-        send(
+        simulation.send(
             PeerEnvelope(
                 cluster: node.cluster, from: node.identity, to: receiver, toIncarnation: nil,
                 message: .snapshotChunk(chunk)),
@@ -77,6 +81,6 @@ extension Simulation {
     }
 
     private func answer(_ event: ReplicaEvent, _ node: SimulatedNode) {
-        schedule(.replica(event), on: node, after: diskDelay(node, 50...1_000))
+        simulation.schedule(.replica(event), on: node, after: simulation.diskDelay(node, 50...1_000))
     }
 }

@@ -7,12 +7,12 @@ import ReplicaCore
 
 /// The applier at an entry that replaces the state, as the server's: it gets the file, however long that takes, makes a store of it, and lets
 /// that one take the place of its own. Entries that come meanwhile wait.
-extension Simulation {
+extension SimulatedRestores {
     func perform(_ work: RestoreWork, _ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
         switch work {
         case .take(let file):
             guard !node.isDiskFull else { return }
-            put(file, node)
+            simulation.bodies.put(file, node)
         case .fetch: try fetchFile(node, process)
         case .replaceState: try replaceMetadata(node, process)
         }
@@ -29,15 +29,15 @@ extension Simulation {
     }
 
     private func makeStore(_ node: SimulatedNode) {
-        let delay = UInt64(restoreRandom.next(in: 500...20_000)) * node.applierSlowness
-        schedule(.restore(.replaceState), on: node, after: delay)
+        let delay = UInt64(random.next(in: 500...20_000)) * node.applierSlowness
+        simulation.schedule(.restore(.replaceState), on: node, after: delay)
     }
 
     private func waitForFile(
         _ replacement: StateReplacement, _ entry: Entry, _ node: SimulatedNode
     ) throws(InvariantViolation) {
         try checkFileExists(replacement, entry, node)
-        schedule(.restore(.fetch), on: node, after: UInt64(restoreRandom.pick([1_000, 20_000, 100_000])))
+        simulation.schedule(.restore(.fetch), on: node, after: UInt64(random.pick([1_000, 20_000, 100_000])))
     }
 
     /// Once it is gone everywhere it never comes again.
@@ -45,7 +45,7 @@ extension Simulation {
         _ replacement: StateReplacement, _ entry: Entry, _ node: SimulatedNode
     ) throws(InvariantViolation) {
         guard let checker, !checker.bodies.isForced, !node.isWiped,
-            let members = newestConfiguration?.members, members.contains(node.id)
+            let members = simulation.newestConfiguration?.members, members.contains(node.id)
         else { return }
         tally.count(.restoredFilesStay)
         guard !nodes.contains(where: { $0.condition == .serves && $0.bodies[replacement.file.id] != nil }) else { return }
@@ -55,11 +55,13 @@ extension Simulation {
     }
 
     private func fetchFile(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
-        guard process.isApplying, case .replacement(let replacement, let entry)? = try nextStep(node, process) else { return }
+        guard process.isApplying, case .replacement(let replacement, let entry)? = try simulation.nextStep(node, process) else {
+            return
+        }
         let members = process.replica.local.core.configuration.members
         let isFound = nodes.contains { other in
             other.bodies[replacement.file.id] != nil
-                && (other === node || members.contains(other.id) && canTalk(node, other))
+                && (other === node || members.contains(other.id) && simulation.canTalk(node, other))
         }
         guard isFound else { return try waitForFile(replacement, entry, node) }
         // It is no copy that others could count on: it goes as soon as the store is made.
@@ -67,8 +69,8 @@ extension Simulation {
     }
 
     private func replaceMetadata(_ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
-        guard process.isApplying, case .replacement(let replacement, let entry)? = try nextStep(node, process),
-            let checkpoint = restores.contents[replacement.file.id]
+        guard process.isApplying, case .replacement(let replacement, let entry)? = try simulation.nextStep(node, process),
+            let checkpoint = contents[replacement.file.id]
         else { preconditionFailure("a store was made of a file that nobody asked for") }
         let store = InMemoryStore(checkpoint: checkpoint)
         var machine = process.machine
@@ -77,35 +79,24 @@ extension Simulation {
             report = try machine.replaceMetadata(
                 with: store, keeping: node.store.makeSnapshot(), at: entry, tombstoneCountMax: 1)
         } catch { throw InvariantViolation(.noInternalError, "node \(node.id) cannot restore at \(entry.index): \(error)") }
-        let dice = isHealing ? 2 : restoreRandom.next(below: 24)
+        let dice = isHealing ? 2 : random.next(below: 24)
         let reason = "the machine stops while its state is replaced"
         // Before the pointer is written the state is the old one, and the entry will be applied again.
-        if dice == 0 { return try crash(node, losing: .power, reason: reason) }
+        if dice == 0 { return try simulation.crash(node, losing: .power, reason: reason) }
         node.store = store
         process.machine = machine
         process.isApplying = false
         process.applyQueue.removeFirst()
-        statistics.replacementCount += 1
-        if dice == 1 { return try crash(node, losing: .power, reason: reason) }
+        simulation.statistics.replacementCount += 1
+        if dice == 1 { return try simulation.crash(node, losing: .power, reason: reason) }
         try checker?.applied(machine.appliedIndex, digest: machine.digest, on: node.id)
-        try checkFeed(node, process)
-        scheduleApply(node, process)
+        try simulation.checkFeed(node, process)
+        simulation.scheduleApply(node, process)
         process.pipeline.applied(upTo: report.index)
-        try feed(.applied(report), to: node)
+        try simulation.feed(.applied(report), to: node)
     }
 
     // MARK: Files
-
-    func canTalk(_ node: SimulatedNode, _ other: SimulatedNode) -> Bool {
-        other.isUp && other.pausedUntil <= now && !network.isCut(from: node.number, to: other.number)
-            && !network.isCut(from: other.number, to: node.number)
-    }
-
-    /// The log says that every member has its state.
-    func releaseFiles(_ effects: ApplyEffects, _ node: SimulatedNode) throws(InvariantViolation) {
-        guard settings.hasRestores else { return }
-        try delete(effects.releasedBodies, node)
-    }
 
     /// As the server's keeper does it: while a restore is prepared nothing is deleted, and nothing that one needs.
     func discard(
@@ -113,6 +104,6 @@ extension Simulation {
     ) throws(InvariantViolation) {
         let restore = process.machine.restore
         guard restore.preparation == nil, !restore.unsettled.contains(where: { $0.file.id == file }) else { return }
-        try delete([file], node)
+        try simulation.bodies.delete([file], node)
     }
 }

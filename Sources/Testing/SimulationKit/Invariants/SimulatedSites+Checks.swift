@@ -3,14 +3,14 @@ import Raft
 import ReplicaCore
 
 /// Invariants 54, 57, 60, 61 and 63. Sites and roles are those of the machines, not those that the topology records.
-extension Simulation {
+extension SimulatedSites {
     /// Longer than the replica takes to call a node unreachable, even if it is paused meanwhile.
     private static let deadMilliseconds: UInt64 = 2_000
     /// More than two right clocks can differ by.
     private static let clockSlackMicroseconds: UInt64 = 50_000
 
     /// Pauses and the time between replacements go by wall clocks. Only that of node 1 is ever stepped.
-    private var hasRightClocks: Bool { sites.areClocksCorrected || !nodes[0].clock.wasStepped }
+    private var hasRightClocks: Bool { areClocksCorrected || !nodes[0].clock.wasStepped }
 
     func hear(_ event: ReplicaEvent, _ node: SimulatedNode, _ process: NodeProcess) {
         guard case .received(let envelope) = event else { return }
@@ -23,7 +23,7 @@ extension Simulation {
     func checkSteps(_ entries: [Entry], by leader: SimulatedNode, _ core: RaftCore) throws(InvariantViolation) {
         guard let plan = settings.layout?.plan, let hearing = leader.process?.hearing else { return }
         let (before, clock) = (core.configuration, leader.clockReading(at: now))
-        func profile(_ id: NodeID) -> MemberProfile { node(id)?.profile ?? MemberProfile() }
+        func profile(_ id: NodeID) -> MemberProfile { simulation.node(id)?.profile ?? MemberProfile() }
         func requireSilence(of id: NodeID, _ needed: UInt64, _ verb: String) throws(InvariantViolation) {
             let silence = id == leader.id ? 0 : hearing.longestSilence(of: id, at: clock)
             try tally.ensure(
@@ -35,8 +35,8 @@ extension Simulation {
             for id in before.members where !after.members.contains(id) {
                 try ensure(
                     .votersNeverFall, !before.hasVoter(id), "node \(leader.id) removes voter \(id), which should be a spare")
-                note(sites.leavers.contains(id) ? .left : .reaped)
-                if sites.leavers.contains(id) { continue }
+                note(leavers.contains(id) ? .left : .reaped)
+                if leavers.contains(id) { continue }
                 try requireSilence(of: id, profile(id).role == .reader ? plan.reapReadersAfter : plan.reapAfter, "reaps")
             }
             guard after.voters != before.voters else { continue }
@@ -72,8 +72,8 @@ extension Simulation {
     }
 
     private func checkSpacing(of replacement: Entry, _ plan: Plan) throws(InvariantViolation) {
-        let previous = sites.replacements.last { checker?.committed.image.entry(at: $0.index)?.term == $0.term }
-        sites.replacements.append((replacement.index, replacement.term, now))
+        let previous = replacements.last { checker?.committed.image.entry(at: $0.index)?.term == $0.term }
+        replacements.append((replacement.index, replacement.term, now))
         guard let previous, hasRightClocks else { return }
         try tally.ensure(
             .shortOutagesChangeNothing, now - previous.at + Self.clockSlackMicroseconds >= plan.replaceEvery * 1000,
@@ -84,7 +84,7 @@ extension Simulation {
     func checkPause(_ decision: Decision, by leader: SimulatedNode) throws(InvariantViolation) {
         guard decision.kind != .switchSite, hasRightClocks else { return }
         try ensure(
-            .shortOutagesChangeNothing, now + Self.clockSlackMicroseconds >= sites.pausedUntil,
+            .shortOutagesChangeNothing, now + Self.clockSlackMicroseconds >= pausedUntil,
             "node \(leader.id) decides to \(decision.action) during a pause")
     }
 
@@ -92,18 +92,18 @@ extension Simulation {
     func checkAdmissions() throws(InvariantViolation) {
         guard settings.layout != nil, let state = checker?.reference.state else { return }
         let members = state.members.filter { state.configuration.members.contains($0.node) }
-        for member in members where node(member.node) == nil {
+        for member in members where simulation.node(member.node) == nil {
             let (id, disk) = (member.node, member.identity.incarnation)
-            guard let profile = sites.invited[disk], profile == state.topology.profile(of: id) else {
+            guard let profile = invited[disk], profile == state.topology.profile(of: id) else {
                 throw InvariantViolation(.tokensLimitJoining, "node \(id) joins without a token for its role and site")
             }
             let idCount = members.count { $0.identity.incarnation == disk }
             try tally.ensure(.tokensLimitJoining, idCount == 1, "the disk of node \(id) is a member \(idCount) times")
             try ensure(.tokensLimitJoining, Int(id.rawValue) == nodes.count + 1, "id \(id) follows id \(nodes.count)")
-            let machine = addNode()
+            let machine = simulation.addNode()
             (machine.incarnation, machine.profile, machine.condition) = (disk, profile, .lost)
         }
-        let readerCount = members.count { node($0.node)?.profile.role == .reader }
+        let readerCount = members.count { simulation.node($0.node)?.profile.role == .reader }
         try ensure(
             .tokensLimitJoining, readerCount <= SimulatedSites.readerCountMax,
             "\(readerCount) readers have joined with one token")
@@ -116,7 +116,7 @@ extension Simulation {
         guard let checker else { return }
         let later = checker.committed.configurations.filter { $0.since > since }.map { $0.configuration }
         let reached = ([checker.committed.configuration(at: since)] + later).last { configuration in
-            !configuration.isJoint && configuration.voters.allSatisfy { node($0)?.profile.site == site }
+            !configuration.isJoint && configuration.voters.allSatisfy { simulation.node($0)?.profile.site == site }
         }
         guard let voters = reached?.voters else {
             throw InvariantViolation(.switchesLoseNothing, "the switch to \(site) is called done, and other sites still vote")
@@ -135,7 +135,8 @@ extension Simulation {
         case .complete(_, .refused): isServing = false
         case .complete, .send: isServing = true
         // The server refuses eventual reads before they reach the replica.
-        case .completeRead(let token, .ready): isServing = workload.calls[token.rawValue]?.read?.consistency != .eventual
+        case .completeRead(let token, .ready):
+            isServing = clients.workload.calls[token.rawValue]?.read?.consistency != .eventual
         default: return
         }
         try tally.ensure(

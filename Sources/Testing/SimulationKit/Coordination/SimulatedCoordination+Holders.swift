@@ -13,14 +13,14 @@ private final class Holder {
     var key: String { CoordinatedState.lockPrefix + "\(lease)" }
 }
 
-extension Simulation {
+extension SimulatedCoordination {
     func beginHolder() {
-        let (sent, ttl) = (now, UInt64(coordination.random.pick([1000, 1000, 1500])))
+        let (sent, ttl) = (now, UInt64(simulation.taskRandom.pick([1000, 1000, 1500])))
         let grant = GrantLease(account: CoordinatedState.owner.canonicalID, holder: "holder", ttlMilliseconds: ttl)
         submit(.change(grant.change)) { [self] reply in
             guard case .number(let lease) = reply else { throw InvariantViolation(.requestsApplyOnce, "a grant gets \(reply)") }
-            try coordination.oracle.promised(lease, milliseconds: ttl, sent: sent)
-            let holder = Holder(lease: lease, end: now + UInt64(coordination.random.next(in: 0...5_000_000)))
+            try oracle.promised(lease, milliseconds: ttl, sent: sent)
+            let holder = Holder(lease: lease, end: now + UInt64(simulation.taskRandom.next(in: 0...5_000_000)))
             renew(holder)
             let conditions = WriteConditions(ifRevision: 0, lease: CoordinationWorkload.lease(lease))
             submit(.change(CoordinationWorkload.put(holder.key, value: 0, conditions))) { [self] reply in
@@ -31,10 +31,10 @@ extension Simulation {
 
     private func renew(_ holder: Holder) {
         // Some keep-alives come at the last moment, or just after it.
-        after(coordination.random.chance(1, in: 5) ? 900...1200 : 50...400) { [self] in
+        simulation.after(simulation.taskRandom.chance(1, in: 5) ? 900...1200 : 50...400) { [self] in
             guard !isHealing, now < holder.end else { return }
             renew(holder)
-            keepAlive(holder.lease) { [oracle = coordination.oracle, sent = now] time in
+            keepAlive(holder.lease) { [oracle, sent = now] time in
                 guard time.ttlMilliseconds > 0 else { return try oracle.calledGone(holder.lease, sent: sent) }
                 try oracle.promised(holder.lease, milliseconds: time.ttlMilliseconds, sent: sent)
             }
@@ -43,10 +43,10 @@ extension Simulation {
 
     private func contend(_ holder: Holder, token: UInt64) {
         guard !isHealing, now < holder.end else { return }
-        after(50...400) { self.contend(holder, token: token) }
+        simulation.after(50...400) { self.contend(holder, token: token) }
         guard holder.holdsLock else { return lookAtLock(holder, token: token) }
         let (bucket, key) = (Action.reference(CoordinatedState.flatBucket), Action.key(holder.key))
-        switch coordination.random.next(below: 8) {
+        switch simulation.taskRandom.next(below: 8) {
         case 0: submit(.change(RevokeLease(lease: CoordinationWorkload.lease(holder.lease)).change))
         case 1, 2: submit(.change(DeleteObject(bucket: bucket, key: key, owner: CoordinatedState.owner).change))
         default:
@@ -56,8 +56,8 @@ extension Simulation {
     }
 
     private func lookAtLock(_ holder: Holder, token: UInt64) {
-        guard let node = anyNode() else { return }
-        awaitRead(on: node) { [self] reader in
+        guard let node = simulation.anyNode() else { return }
+        clients.awaitRead(on: node) { [self] reader in
             guard let bucket = try reader.bucket(named: CoordinatedState.flatBucket) else { return }
             var listing = ListObjects(bucket: Action.reference(CoordinatedState.flatBucket))
             listing.detail = .stamps
@@ -67,7 +67,7 @@ extension Simulation {
                 return
             }
             holder.holdsLock = true
-            try coordination.oracle.acquired(token: token, lease: holder.lease)
+            try oracle.acquired(token: token, lease: holder.lease)
         }
     }
 }

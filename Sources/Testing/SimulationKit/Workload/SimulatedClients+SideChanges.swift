@@ -5,7 +5,7 @@ import NIOCore
 
 /// Changes that later cluster versions have brought, and that no history of an object follows. The reference replica judges their
 /// outcomes, and digests and change feeds show whether all replicas made them alike.
-extension Simulation {
+extension SimulatedClients {
     /// Comes and goes, and stays empty.
     private static let passingBucket = "passing"
 

@@ -25,7 +25,7 @@ private final class SimulatedProof {
 }
 
 /// A restore looks for its outside bodies while movers and collectors go on, after the stores have lost some of them.
-extension Simulation {
+extension SimulatedRestores {
     /// It stands in for a linearizable view.
     private var committed: SimulatedReader? { checker.map { MetadataReader($0.reference.snapshot, tier: .all) } }
 
@@ -35,21 +35,21 @@ extension Simulation {
         let copies = try proof.saved.copies(after: nil, countMax: .max).filter { $0.phase == .live }.map(\.copy)
         // No proof covers a later loss, so there is none while another restore can take effect.
         if checker?.reference.state.restore.preparation?.restore == restore.attempt.id {
-            for copy in copies where try committed?.bodyReference(copy.body)?.copy != copy && restoreRandom.chance(1, in: 2) {
-                outside.oracle.lose(copy)
+            for copy in copies where try committed?.bodyReference(copy.body)?.copy != copy && random.chance(1, in: 2) {
+                simulation.outside.oracle.lose(copy)
             }
         }
         let taking = ClaimTaking(restoringAs: proof.lineage, of: state.lineages, at: restore.backup.index.rawValue)
-        outside.claims[taking.name] = .some(restore.attempt.id)
+        simulation.outside.claims[taking.name] = .some(restore.attempt.id)
         func take(in stores: ArraySlice<String>) throws {
             guard let store = stores.first else {
                 proof.openCount = copies.count + 1
                 for copy in copies { try search(for: copy.body, after: nil, proof) }
                 return try searchEnded(proof)
             }
-            try drive(taking.steps(in: store), in: store, on: node) { isWhole in
+            try simulation.outside.drive(taking.steps(in: store), in: store, on: node) { isWhole in
                 guard let isWhole else { return self.fail(restore.number) }
-                if isWhole { proof.claimed.insert(store) } else { self.outside.oracle.count(.lateClaim) }
+                if isWhole { proof.claimed.insert(store) } else { self.simulation.outside.oracle.count(.lateClaim) }
                 try take(in: stores.dropFirst())
             }
         }
@@ -60,11 +60,11 @@ extension Simulation {
         let displacing: Set<BodyID> = try committed?.displacing(among: [id], in: proof.saved) ?? []
         let search = try BodySearch(
             for: id, in: proof.saved, replacing: committed, displacing: displacing, claimed: proof.claimed, after: previous)
-        try advance(search, getsFalseAnswers: previous == nil && restoreRandom.chance(1, in: 4), proof)
+        try advance(search, getsFalseAnswers: previous == nil && random.chance(1, in: 4), proof)
     }
 
     private func advance(_ search: BodySearch, getsFalseAnswers: Bool, _ proof: SimulatedProof) throws {
-        let (body, oracle) = (search.body, outside.oracle)
+        let (body, oracle) = (search.body, simulation.outside.oracle)
         func saw(_ isWhole: Bool?) throws {
             var search = search
             search.saw(isWhole.map { $0 ? .whole : .missing } ?? .unknown(reason: "no answer"))
@@ -74,9 +74,11 @@ extension Simulation {
         // Runs with restores have no local bodies.
         case .look(.nodes): return try saw(false)
         case .look(.claimed(let copy)):
-            return askStore(from: proof.node, { !getsFalseAnswers && oracle.isWhole(copy, length: body.length) }, then: saw)
+            return simulation.outside.askStore(
+                from: proof.node, { !getsFalseAnswers && oracle.isWhole(copy, length: body.length) }, then: saw)
         case .look(.unclaimed(let copy)):
-            return askStore(from: proof.node, { try !getsFalseAnswers && self.duplicate(copy, of: body, proof) }, then: saw)
+            return simulation.outside.askStore(
+                from: proof.node, { try !getsFalseAnswers && self.duplicate(copy, of: body, proof) }, then: saw)
         case .again: return try self.search(for: body.id, after: search, proof)
         case .found(.unclaimed(let copy)):
             guard let id = oracle.state?[store: copy.store]?.id else { preconditionFailure("a state never forgets a store") }
@@ -90,7 +92,7 @@ extension Simulation {
     }
 
     private func duplicate(_ copy: OutsideCopy, of body: StoredBody, _ proof: SimulatedProof) throws -> Bool {
-        let (oracle, target) = (outside.oracle, copy.duplicate(in: proof.lineage))
+        let (oracle, target) = (simulation.outside.oracle, copy.duplicate(in: proof.lineage))
         guard oracle.isWhole(copy, length: body.length) else { return false }
         oracle.allow(target)
         for segment in 0..<OutsideSegments(length: body.length).count {
@@ -110,22 +112,22 @@ extension Simulation {
             let isReadable = try committed?.bodyReference(id) != nil
             try ensure(
                 .namedCopiesAreWhole, !isReadable, "restore \(restore.number) gives up \(id), which the cluster can read")
-            outside.oracle.count(.givenUp)
+            simulation.outside.oracle.count(.givenUp)
         }
         try StateAmendment.apply(proof.saved.objects(needing: proof.lost).map { .giveUp($0) }, to: store)
         if let fork = try StateAmendment.forking(proof.saved.outsideState(), to: proof.lineage, claimed: proof.claimed) {
             guard proof.node.version >= .lastGoodCopy else { return fail(restore.number) }
             try StateAmendment.apply([fork], to: store)
         }
-        try outside.oracle.accepted(OutsideClaim.name(ofCluster: proof.lineage), of: proof.saved)
+        try simulation.outside.oracle.accepted(OutsideClaim.name(ofCluster: proof.lineage), of: proof.saved)
         try store.createCheckpoint(at: "proven")
         guard let checkpoint = store.checkpoint(at: "proven"), let values = try values(in: proof.saved) else {
             preconditionFailure("an amendment removes no bucket")
         }
-        restores.open[restore.number]?.backup = SimulatedBackup(
+        open[restore.number]?.backup = SimulatedBackup(
             checkpoint: checkpoint, index: restore.backup.index,
             digest: try MetadataStateMachine(loading: store.makeSnapshot()).digest, values: values)
-        restores.contents[restore.file.id] = checkpoint
+        contents[restore.file.id] = checkpoint
         checker?.reference.keep(restore.file.id, checkpoint)
         sendFile(restore.number)
     }

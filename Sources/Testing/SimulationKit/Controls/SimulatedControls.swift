@@ -5,33 +5,47 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-/// What a run with lifecycle rules, object lock and quotas keeps.
-struct SimulatedControls {
-    let oracle: ControlsOracle
-    var random: SeededRandom
-    /// Lifecycle steps that will arrive late, or for a second time.
-    var lateSteps: [ExpireObjects] = []
-    /// How far the first node's wall clock is off.
-    var errorMilliseconds: Int64 = 0
-    /// The clients have stopped for good, and the workers go on.
-    var isDraining = false
-
-    init(seed: UInt64, tally: InvariantTally) {
-        random = SeededRandom(seed: seed ^ 0x436f_6e74_726f_6c73)
-        oracle = ControlsOracle(dayMilliseconds: random.pick([100, 200, 400]), tally: tally)
-    }
-}
-
-/// Does what the engine and its `LifecycleWorker` do on each node.
-extension Simulation {
-    private static let workerClient = 2 * keeperClient
+/// Lifecycle rules, object lock and quotas. It does what the engine and its `LifecycleWorker` do on each node.
+final class SimulatedControls: SimulatedFeature {
+    private static let workerClient = 2 * SimulatedClients.keeperClient
     private static let drainMicroseconds: UInt64 = 30_000_000
+
+    private let oracle: ControlsOracle
+    private var random: SeededRandom
+    /// Lifecycle steps that will arrive late, or for a second time.
+    private var lateSteps: [ExpireObjects] = []
+    /// How far the first node's wall clock is off.
+    private var errorMilliseconds: Int64 = 0
+    /// The clients have stopped for good, and the workers go on.
+    private var isDraining = false
+
+    override init(_ simulation: Simulation) {
+        random = SeededRandom(seed: simulation.settings.seed ^ 0x436f_6e74_726f_6c73)
+        oracle = ControlsOracle(dayMilliseconds: random.pick([100, 200, 400]), tally: simulation.tally)
+        super.init(simulation)
+    }
+
+    override var isEnabled: Bool { settings.hasControls }
+    override var stepKind: UInt64 { 13 }
+
+    override func begin() { scheduleLifecycleTurn() }
+
+    override func historyBegan() { checker?.controls = oracle }
+
+    override func timeAdvanced(to now: UInt64) { oracle.now = now }
+
+    override func conclude() { simulation.statistics.controlEvents = oracle.events }
+
+    override func checkHealed() throws(InvariantViolation) {
+        try drainLifecycle()
+        try simulation.healing.converge()
+    }
 
     /// Nil: the client does something else.
     func drawControlled(on node: SimulatedNode) -> Action? {
-        guard settings.hasControls, workload.isSetUp, knowsControls(node), controls.random.chance(2, in: 3) else { return nil }
-        var workload = ControlsWorkload(controls.oracle, locksRarely: settings.hasRestores, random: controls.random.fork())
-        let step = controls.random.chance(1, in: 2) ? controls.lateSteps.last : nil
+        guard settings.hasControls, clients.workload.isSetUp, knowsControls(node), random.chance(2, in: 3) else { return nil }
+        var workload = ControlsWorkload(oracle, locksRarely: settings.hasRestores, random: random.fork())
+        let step = random.chance(1, in: 2) ? lateSteps.last : nil
         let payload = step.map { workload.interfere(with: $0) } ?? workload.draw()
         return .controlled(payload.releasing(at: time(on: node)?.earliest ?? 0))
     }
@@ -45,7 +59,7 @@ extension Simulation {
         do throws(MetadataReadError) {
             guard try LockConflict.first(replacing: live, with: saved, passed: passed) != nil else { return false }
         } catch { throw InvariantViolation(.noInternalError, "the search for locks fails: \(error)") }
-        controls.oracle.count(.refusedRestore)
+        oracle.count(.refusedRestore)
         return true
     }
 
@@ -60,28 +74,28 @@ extension Simulation {
     func setMinorityClock(yearsOff years: Int) {
         guard settings.nodeCount >= 3, !settings.faults.contains(.membership) else { return }
         let error = Int64(years) * 365 * 86_400_000
-        noteFault("the clock of node 1 is off by \(years) years")
-        nodes[0].clock.stepWall(byMilliseconds: error - exchange(&controls.errorMilliseconds, with: error))
+        simulation.noteFault("the clock of node 1 is off by \(years) years")
+        nodes[0].clock.stepWall(byMilliseconds: error - exchange(&errorMilliseconds, with: error))
     }
 
     // MARK: Workers
 
-    func scheduleLifecycleTurn() { schedule(.lifecycle, after: UInt64(controls.random.next(in: 2_000...30_000))) }
+    private func scheduleLifecycleTurn() { scheduleStep(after: UInt64(random.next(in: 2_000...30_000))) }
 
-    func lifecycleTurn() throws(InvariantViolation) {
+    override func step() throws(InvariantViolation) {
         scheduleLifecycleTurn()
-        guard !workload.isStopping || controls.isDraining else { return }
+        guard !clients.workload.isStopping || isDraining else { return }
         for node in nodes where knowsControls(node) && node.pausedUntil <= now {
             guard let process = node.process,
-                !workload.calls.values.contains(where: { $0.client == Self.workerClient + node.number })
+                !clients.workload.calls.values.contains(where: { $0.client == Self.workerClient + node.number })
             else { continue }
             if process.replica.local.core.role != .leader {
                 // A worker may notice late that its node no longer leads.
-                guard !controls.isDraining, controls.random.chance(1, in: 12) else { continue }
+                guard !isDraining, random.chance(1, in: 12) else { continue }
             }
             do throws(MetadataReadError) {
                 guard let change = try work(node, process) else { continue }
-                write(.controlled(.change(change)), Self.workerClient + node.number, node)
+                clients.write(.controlled(.change(change)), Self.workerClient + node.number, node)
             } catch { throw InvariantViolation(.noInternalError, "the lifecycle scan of node \(node.id) fails: \(error)") }
         }
     }
@@ -93,8 +107,8 @@ extension Simulation {
     }
 
     private func lateStep() -> MetadataChange? {
-        guard !controls.lateSteps.isEmpty, controls.random.chance(1, in: 8) else { return nil }
-        return controls.lateSteps.remove(at: controls.random.next(below: controls.lateSteps.count)).change
+        guard !lateSteps.isEmpty, random.chance(1, in: 8) else { return nil }
+        return lateSteps.remove(at: random.next(below: lateSteps.count)).change
     }
 
     /// The check of each node's state at the end of the run weighs every counted quota again.
@@ -110,40 +124,41 @@ extension Simulation {
     private func work(_ node: SimulatedNode, _ process: NodeProcess) throws(MetadataReadError) -> MetadataChange? {
         if let step = lateStep() { return step }
         let reader = node.reader
-        if node.version >= .tenants, controls.random.chance(1, in: 4), let result = try census(on: node) {
+        if node.version >= .tenants, random.chance(1, in: 4), let result = try census(on: node) {
             return result.change
         }
         guard let time = time(on: node), let mark = try reader.timeMark() else { return nil }
-        let (passed, day) = (time.earliest, LifecycleDay(milliseconds: controls.oracle.dayMilliseconds))
+        let (passed, day) = (time.earliest, LifecycleDay(milliseconds: oracle.dayMilliseconds))
         if let renewed = mark.renewed(passed: passed, latest: time.latest) {
-            controls.oracle.count(.renewedMark)
+            oracle.count(.renewedMark)
             return MarkTime(renewed).change
         }
-        if try reader.lifecycleState().isPaused { return controls.isDraining ? PauseLifecycle(false).change : nil }
-        let name = controls.random.pick(ControlledState.names)
+        if try reader.lifecycleState().isPaused { return isDraining ? PauseLifecycle(false).change : nil }
+        let name = random.pick(ControlledState.names)
         var due = process.scans.removeValue(forKey: name)
         if due == nil { due = try LifecycleScan.due(in: name, reader, passed: passed, day: day) }
         guard var scan = due, passed >= day.start(of: scan.place.startedMilliseconds) else { return nil }
         let found = try scan.step(
-            reader, passed: passed, recordCountMax: controls.random.pick([2, 8, 100]), costMax: controls.random.next(in: 1...8))
+            reader, passed: passed, recordCountMax: random.pick([2, 8, 100]), costMax: random.next(in: 1...8))
         if !scan.isDone { process.scans[name] = scan }
-        if node.number == 1, controls.errorMilliseconds != 0 { controls.oracle.count(.stepWithWrongClock) }
+        if node.number == 1, errorMilliseconds != 0 { oracle.count(.stepWithWrongClock) }
         let step = scan.request(found, passed: passed)
-        if found.isEmpty { return scan.isDone || controls.random.chance(1, in: 4) ? step.change : nil }
-        guard !controls.isDraining, controls.random.chance(1, in: 2) else { return step.change }
-        controls.lateSteps.append(step)
-        return controls.random.chance(1, in: 3) ? step.change : nil
+        if found.isEmpty { return scan.isDone || random.chance(1, in: 4) ? step.change : nil }
+        guard !isDraining, random.chance(1, in: 2) else { return step.change }
+        lateSteps.append(step)
+        return random.chance(1, in: 3) ? step.change : nil
     }
 
     // MARK: The end
 
     /// Resumes lifecycle, and waits until all that expires within the next few days is gone.
-    func drainLifecycle() throws(InvariantViolation) {
-        let oracle = controls.oracle
+    private func drainLifecycle() throws(InvariantViolation) {
         // One correct clock cannot outvote a wrong one.
-        if healthyMembers.count(where: { newestConfiguration?.hasVoter($0.id) == true }) < 3 { setMinorityClock(yearsOff: 0) }
-        controls.isDraining = true
-        defer { controls.isDraining = false }
+        if simulation.healthyMembers.count(where: { simulation.newestConfiguration?.hasVoter($0.id) == true }) < 3 {
+            setMinorityClock(yearsOff: 0)
+        }
+        isDraining = true
+        defer { isDraining = false }
         let (time, deadline) = (oracle.time + 3 * oracle.dayMilliseconds, now + Self.drainMicroseconds)
         while true {
             var left = oracle.state.buckets.compactMap {
@@ -156,7 +171,7 @@ extension Simulation {
             guard let first = left.first else { return }
             try tally.ensure(
                 .nothingExpiredStays, now < deadline, "\(first) is still there after \(Self.drainMicroseconds / 1_000_000) s")
-            try run(for: 100_000)
+            try simulation.run(for: 100_000)
         }
     }
 }

@@ -5,7 +5,7 @@ import Raft
 import ReplicaCore
 
 /// A client's body on its way from the node that it was given to.
-extension Simulation {
+extension SimulatedBodies {
     /// - Returns: false if the node takes none now.
     func beginUpload(_ action: Action, of client: Int, _ node: SimulatedNode) -> Bool {
         guard let process = node.process, process.bodies != nil else { return false }
@@ -14,16 +14,16 @@ extension Simulation {
         process.bodies?.bodyCount += 1
         guard let count = process.bodies?.bodyCount, let stream = process.bodies?.nextNumber() else { return false }
         let id = BodyID(origin: UInt64(node.number) << 48 | node.bodyStartCount, sequence: count)
-        let needsAll = bodyRandom.chance(1, in: 16)
+        let needsAll = random.chance(1, in: 16)
         let windows = peers.receivers(of: id, includingAllVoters: needsAll) { reaches($0, from: node) }
         let upload = BodyUpload(
             id, by: node.id, in: peers.configuration, requirement: needsAll ? .all : .majority,
-            settings: bodyTimes.upload, windows: windows, at: node.clockReading(at: now))
+            settings: times.upload, windows: windows, at: node.clockReading(at: now))
         process.bodies?.uploads[stream] = SimulatedUpload(
             upload: upload, client: client, action: action,
-            length: BodyTimes.pieceByteCount * UInt64(bodyRandom.next(in: 1...5)))
-        workload.clients[client] = .uploads(node.reference, stream)
-        statistics.uploadCount += 1
+            length: BodyTimes.pieceByteCount * UInt64(random.next(in: 1...5)))
+        clients.workload.clients[client] = .uploads(node.reference, stream)
+        simulation.statistics.uploadCount += 1
         sendToReceivers(of: stream, .open(stream, id), node, process)
         writeNext(stream, node, process)
         return true
@@ -33,7 +33,7 @@ extension Simulation {
     func reaches(_ peer: NodeID, from node: SimulatedNode) -> Bool {
         let number = Int(peer.rawValue)
         return nodes.indices.contains(number - 1) && nodes[number - 1].process != nil
-            && !network.isCut(from: node.number, to: number)
+            && !simulation.network.isCut(from: node.number, to: number)
     }
 
     // MARK: The writer
@@ -51,8 +51,8 @@ extension Simulation {
             process.bodies?.uploads[stream]?.upload.send(byteCount: Int(count), at: clock)
             sendToReceivers(of: stream, .data(stream, offset: offset, BodyMessage.content(byteCount: count)), node, process)
         }
-        let delay = upload.isLocal ? diskDelay(node, count == 0 ? 100...2_000 : 20...300) : 20
-        schedule(.body(.took(stream)), on: node, after: delay)
+        let delay = upload.isLocal ? simulation.diskDelay(node, count == 0 ? 100...2_000 : 20...300) : 20
+        simulation.schedule(.body(.took(stream)), on: node, after: delay)
     }
 
     /// Where its own disk has failed the others go on.
@@ -83,23 +83,23 @@ extension Simulation {
     ) {
         guard upload.upload.isFinishing else {
             // Now and then a client goes away in the middle.
-            return bodyRandom.chance(1, in: 100) ? giveUp(stream, upload, node, process) : writeNext(stream, node, process)
+            return random.chance(1, in: 100) ? giveUp(stream, upload, node, process) : writeNext(stream, node, process)
         }
         // A node may stand still for longer than an orphan is kept.
-        let grace = Int(bodyTimes.ledger.graceMilliseconds) * 1000
+        let grace = Int(times.ledger.graceMilliseconds) * 1000
         let delay =
-            bodyRandom.chance(1, in: 12) && !isHealing
-            ? bodyRandom.next(in: grace / 2...4 * grace) : bodyRandom.next(in: 20...500)
-        schedule(.body(.refer(upload, holders: holders)), on: node, after: UInt64(delay))
+            random.chance(1, in: 12) && !isHealing
+            ? random.next(in: grace / 2...4 * grace) : random.next(in: 20...500)
+        simulation.schedule(.body(.refer(upload, holders: holders)), on: node, after: UInt64(delay))
     }
 
     private func giveUp(
         _ stream: BodyMessage.Stream, _ upload: SimulatedUpload, _ node: SimulatedNode, _ process: NodeProcess
     ) {
-        statistics.lostUploadCount += 1
+        simulation.statistics.lostUploadCount += 1
         change(stream, node, process) { $0.cancel() }
-        schedule(.body(.delete([upload.upload.id])), on: node, after: diskDelay(node, 20...200))
-        clientIsFree(upload.client)
+        simulation.schedule(.body(.delete([upload.upload.id])), on: node, after: simulation.diskDelay(node, 20...200))
+        clients.clientIsFree(upload.client)
     }
 
     /// As the engine does it where it is certain that an operation was not taken, unless something refers to the body after all.
@@ -111,7 +111,7 @@ extension Simulation {
         for peer in process.replica.local.core.configuration.members where peer != node.id {
             _ = send(.discard([body.id]), to: peer, from: node)
         }
-        schedule(.body(.delete([body.id])), on: node, after: diskDelay(node, 20...200))
+        simulation.schedule(.body(.delete([body.id])), on: node, after: simulation.diskDelay(node, 20...200))
     }
 
     // MARK: The replicas

@@ -6,23 +6,25 @@ import ReplicaCore
 
 /// Checks of the stores, and rebuilds. A store that is "damaged" here only fails its checks until it is replaced. Its records stay
 /// right, so that every invariant about states and answers goes on holding while the node is rebuilt.
-extension Simulation {
+extension SimulatedSnapshots {
     func damageStore(_ node: SimulatedNode) throws(InvariantViolation) {
-        guard canLose(node), let local = node.process?.replica.local, local.version >= .deepVerification else { return }
+        guard simulation.faults.canLose(node), let local = node.process?.replica.local, local.version >= .deepVerification
+        else { return }
         node.hasDamagedStore = true
-        try feed(.checkStores(local.applied), to: node)
+        try simulation.feed(.checkStores(local.applied), to: node)
     }
 
     func checkStore(_ check: StoreCheck, _ node: SimulatedNode) throws(InvariantViolation) {
         var outcome = StoreCheck.Outcome(checking: node.store.makeSnapshot())
         try ensure(.equalStates, outcome == .sound, "the state of node \(node.id) contradicts itself: \(outcome)")
         if node.hasDamagedStore { outcome = .damaged("as the simulator wants it") }
-        schedule(.replica(.storeChecked(check.number, outcome)), on: node, after: diskDelay(node, 500...5_000))
+        simulation.schedule(
+            .replica(.storeChecked(check.number, outcome)), on: node, after: simulation.diskDelay(node, 500...5_000))
     }
 
     /// A snapshot is about to replace the state alone.
     func rebuilding(_ id: SnapshotID, _ node: SimulatedNode) {
-        statistics.rebuildCount += 1
+        simulation.statistics.rebuildCount += 1
         if let mark = node.reception?.offer.mark, mark.index == id.index { checker?.installing(mark, on: node.id) }
     }
 }

@@ -7,12 +7,7 @@ import Raft
 import ReplicaCore
 
 /// The keeper, which sees to it that a node has the bodies that its state refers to, and no others: it takes the steps of the node's ledger.
-extension Simulation {
-    func startBodies(_ node: SimulatedNode, _ process: NodeProcess) {
-        guard settings.hasBodies else { return }
-        node.bodyStartCount += 1
-        process.bodies = BodyProcess(bodyTimes.ledger, firstNumber: bodyRandom.next() >> 1)
-    }
+extension SimulatedBodies {
 
     func perform(_ work: BodyWork, _ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
         switch work {
@@ -25,25 +20,17 @@ extension Simulation {
             try takeStep(node, process)
         case .store(let body):
             put(body, node)
-            statistics.fetchCount += 1
+            simulation.statistics.fetchCount += 1
             process.bodies?.fetched.append(body.id)
-            schedule(
-                .body(.fetchNext), on: node, after: diskDelay(node, 20...1_000) + (isHealing ? 0 : bodyTimes.repair) * 1_000)
+            simulation.schedule(
+                .body(.fetchNext), on: node,
+                after: simulation.diskDelay(node, 20...1_000) + (isHealing ? 0 : times.repair) * 1_000)
         case .fetchNext: fetchNext(node, process)
         case .refer(let upload, let holders):
-            workload.clients[upload.client] = .idle
+            clients.workload.clients[upload.client] = .idle
             let body = StoredBody(id: upload.upload.id, length: upload.length)
-            write(upload.action, upload.client, node, (body, holders.map(\.rawValue)))
+            clients.write(upload.action, upload.client, node, (body, holders.map(\.rawValue)))
         }
-    }
-
-    /// The log has been applied: after that the ledger hears of it, and files go.
-    func appliedBodies(_ effects: ApplyEffects, _ node: SimulatedNode, _ process: NodeProcess) {
-        guard process.bodies != nil else { return }
-        process.bodies?.ledger.referenced(effects.referencedBodies, upTo: process.machine.appliedIndex)
-        process.bodies?.ledger.released(effects.releasedBodies)
-        guard !effects.releasedBodies.isEmpty else { return }
-        schedule(.body(.delete(effects.releasedBodies)), on: node, after: diskDelay(node, 20...2_000))
     }
 
     // MARK: The keeper
@@ -63,7 +50,7 @@ extension Simulation {
 
     /// The result of a step is there after a while.
     private func end(_ result: BodyStepResult, _ node: SimulatedNode) {
-        schedule(.body(.kept(result)), on: node, after: diskDelay(node, 20...1_000))
+        simulation.schedule(.body(.kept(result)), on: node, after: simulation.diskDelay(node, 20...1_000))
     }
 
     /// - Returns: nil: the end of the step is told later.
@@ -71,7 +58,7 @@ extension Simulation {
         _ step: BodyStep, _ node: SimulatedNode, _ process: NodeProcess
     ) throws(InvariantViolation) -> BodyStepResult? {
         switch step {
-        case .report(let report): try feed(.bodies(report), to: node)
+        case .report(let report): try simulation.feed(.bodies(report), to: node)
         case .findFiles(let bodies): return .missing(bodies.filter { node.bodies[$0.id] == nil })
         case .findReferences(let ids, .fetch):
             return .lengths(zip(ids, try lengths(of: ids, on: node)).map { isLost($0, on: node) ? nil : $1 })
@@ -91,8 +78,8 @@ extension Simulation {
             for id in files where node.bodies[id]?.isDamaged == true { process.bodies?.ledger.suspect(id) }
             return .orphans(zip(files, try lengths(of: files, on: node)).filter { $0.1 == nil }.map(\.0), isRestoring: false)
         case .abandon(let ids):
-            statistics.abandonCount += ids.count
-            write(.abandon(ids), workload.clients.count + Self.keeperClient + node.number, node)
+            simulation.statistics.abandonCount += ids.count
+            clients.write(.abandon(ids), clients.workload.clients.count + SimulatedClients.keeperClient + node.number, node)
             return nil
         case .fetch(let bodies):
             if node.isDiskFull || !BodyPeers(process.replica.local).keepsBodies { return .noSpace }
@@ -103,9 +90,6 @@ extension Simulation {
         }
         return .done
     }
-
-    /// Clients' numbers from there on are those of nodes.
-    static let keeperClient = 1_000
 
     /// The operation has an outcome, whatever it is: what was not deleted is found again.
     func abandoned(_ node: SimulatedNode) { if node.process?.bodies != nil { end(.done, node) } }
@@ -123,7 +107,7 @@ extension Simulation {
         let peers = BodyPeers(process.replica.local)
         let isLeft = offset == 0 && peers.leavesImport(of: body.id) { reaches($0, from: node) }
         let isNearOnly = isLeft && process.bodies?.ledger.awaitsImport(of: body.id, at: node.clockReading(at: now)) == true
-        let asked = peers.sources(isNearOnly: isNearOnly) { $0.shuffled(using: &bodyRandom) }.asked(
+        let asked = peers.sources(isNearOnly: isNearOnly) { $0.shuffled(using: &random) }.asked(
             first: peer, last: process.bodies?.silentPeers ?? [])
         process.bodies?.fetch = SimulatedFetch(body: body, offset: offset, peers: asked)
         askNext(node, process)
@@ -132,7 +116,7 @@ extension Simulation {
     private func askNext(_ node: SimulatedNode, _ process: NodeProcess) {
         while var fetch = process.bodies?.fetch, !fetch.peers.isEmpty, let number = process.bodies?.nextNumber() {
             let peer = fetch.peers.removeFirst()
-            fetch.request = (number, peer, node.clockReading(at: now).adding(milliseconds: bodyTimes.readMilliseconds))
+            fetch.request = (number, peer, node.clockReading(at: now).adding(milliseconds: times.readMilliseconds))
             process.bodies?.fetch = fetch
             let count = UInt32(min(2 * BodyTimes.pieceByteCount, fetch.body.length - fetch.offset))
             if send(.read(request: number, fetch.body.id, offset: fetch.offset, byteCount: count), to: peer, from: node) {
@@ -152,6 +136,6 @@ extension Simulation {
         let offset = fetch.offset + UInt64(answer.bytes.readableBytes)
         if offset < fetch.body.length { return fetchPiece(of: fetch.body, at: offset, from: request.peer, node, process) }
         process.bodies?.fetch = nil
-        schedule(.body(.store(fetch.body)), on: node, after: diskDelay(node, 20...1_000))
+        simulation.schedule(.body(.store(fetch.body)), on: node, after: simulation.diskDelay(node, 20...1_000))
     }
 }

@@ -5,18 +5,18 @@ import Raft
 import ReplicaCore
 
 /// Messages about bodies: on a connection of their own they are lost with it, and never overtake one another.
-extension Simulation {
+extension SimulatedBodies {
     func send(_ message: BodyMessage, to receiver: NodeID, from node: SimulatedNode) -> Bool {
         let number = Int(receiver.rawValue)
-        guard nodes.indices.contains(number - 1), !network.isCut(from: node.number, to: number) else { return false }
-        guard let delay = network.delays(&bodyRandom).first else { return true }
+        guard nodes.indices.contains(number - 1), !simulation.network.isCut(from: node.number, to: number) else { return false }
+        guard let delay = simulation.network.delays(&random).first else { return true }
         let link = Link(from: node.number, to: number)
-        let arrival = max(now + delay + distance(node.number, number), bodyArrivals[link] ?? 0)
-        bodyArrivals[link] = arrival
+        let arrival = max(now + delay + simulation.distance(node.number, number), arrivals[link] ?? 0)
+        arrivals[link] = arrival
         let delivery = BodyDelivery(
-            from: node.number, to: number, epoch: network.epoch(node.number, number), isOfHealedNetwork: isHealing,
+            from: node.number, to: number, epoch: simulation.network.epoch(node.number, number), isOfHealedNetwork: isHealing,
             incarnation: node.incarnation, message: message)
-        queue.schedule(.deliverBody(delivery), at: arrival)
+        simulation.queue.schedule(.deliverBody(delivery), at: arrival)
         return true
     }
 
@@ -24,16 +24,16 @@ extension Simulation {
         let node = nodes[delivery.to - 1]
         guard delivery.isOfHealedNetwork || !isHealing, let process = node.process else { return }
         guard node.pausedUntil <= now else {
-            queue.schedule(.deliverBody(delivery), at: node.pausedUntil)
+            simulation.queue.schedule(.deliverBody(delivery), at: node.pausedUntil)
             return
         }
-        let isOfThisConnection = delivery.epoch == network.epoch(delivery.from, delivery.to)
+        let isOfThisConnection = delivery.epoch == simulation.network.epoch(delivery.from, delivery.to)
         guard isOfThisConnection || settings.faults.contains(.lateness) else { return }
-        guard !network.isCut(from: delivery.from, to: delivery.to) else { return }
-        begin(9, node)
-        trace.note(.receivedBody(delivery), node: node.number, at: now)
+        guard !simulation.network.isCut(from: delivery.from, to: delivery.to) else { return }
+        simulation.begin(9, node)
+        simulation.trace.note(.receivedBody(delivery), node: node.number, at: now)
         take(delivery, node, process)
-        end(node)
+        simulation.end(node)
     }
 
     private func take(_ delivery: BodyDelivery, _ node: SimulatedNode, _ process: NodeProcess) {
@@ -74,7 +74,8 @@ extension Simulation {
         case .durable(let stream): change(stream, node, process) { $0.durable(on: sender) }
         case .failed(let stream, let failure): change(stream, node, process) { $0.failed(on: sender, failure) }
         case .read:
-            schedule(.body(.serve(delivery.message, to: sender)), on: node, after: diskDelay(node, 50...500))
+            simulation.schedule(
+                .body(.serve(delivery.message, to: sender)), on: node, after: simulation.diskDelay(node, 50...500))
         case .bytes(let answer): fetched(answer, node, process)
         case .readFailed(let request, _): fetchFailed(request, node, process)
         }
@@ -90,24 +91,23 @@ extension Simulation {
         if let request = bodies.fetch?.request, request.peer == peer { fetchFailed(request.number, node, process) }
     }
 
-    /// Driven by the node's own tick.
-    func tickBodies(_ node: SimulatedNode) throws(InvariantViolation) {
+    func tickExchange(_ node: SimulatedNode) throws(InvariantViolation) {
         guard let process = node.process, process.bodies != nil else { return }
         process.bodies?.tickCount += 1
-        guard let bodies = process.bodies, bodies.tickCount % bodyTimes.ticksOfNode == 0 else { return }
+        guard let bodies = process.bodies, bodies.tickCount % times.ticksOfNode == 0 else { return }
         let clock = node.clockReading(at: now)
         for stream in bodies.uploads.keys.sorted() {
-            change(stream, node, process) { $0.tick(after: bodyTimes.tickMilliseconds, at: clock) }
+            change(stream, node, process) { $0.tick(after: times.tickMilliseconds, at: clock) }
         }
         if let request = bodies.fetch?.request, request.deadline <= clock {
             process.bodies?.silentPeers.insert(request.peer)
             fetchFailed(request.number, node, process)
         }
-        if clock.milliseconds(since: bodies.saidStreamsAt) >= bodyTimes.streamsMilliseconds {
+        if clock.milliseconds(since: bodies.saidStreamsAt) >= times.streamsMilliseconds {
             process.bodies?.saidStreamsAt = clock
             sayStreams(node, process)
             let silent = bodies.receptions.filter {
-                $0.value.incoming.isGivenUp(after: bodyTimes.receptionMilliseconds, at: clock)
+                $0.value.incoming.isGivenUp(after: times.receptionMilliseconds, at: clock)
             }
             for key in silent.keys.sorted(by: { ($0.sender, $0.stream) < ($1.sender, $1.stream) }) {
                 receive(key, node, process) { $0.incoming.abort() == .broken ? .abort : nil }

@@ -6,37 +6,46 @@ import ReplicaCore
 
 /// A client whose objects have more parts than one entry releases, and what `Coordinator` does about them. Uploads share
 /// descriptions, each of which goes with one size.
-extension Simulation {
+final class SimulatedParts: SimulatedFeature {
     private static let partedBucket = "parted"
     static let partedOwner = Owner(canonicalID: "uploader", displayName: "")
     private static let partedKeys = ["0", "1"]
     private static let partsPerBatch = 11
 
-    func partsTurn() {
+    override var isEnabled: Bool { settings.hasCoordination }
+
+    override func begin() { step() }
+
+    override func checkHealed() throws(InvariantViolation) {
+        try simulation.resume { try drainPartTasks(until: now + Healing.convergenceMicroseconds) }
+        try simulation.healing.converge()
+    }
+
+    override func step() {
         guard !isHealing else { return }
-        after(20...80) { [self] in
-            partsTurn()
-            guard !isHealing, workload.isSetUp, let node = anyNode() else { return }
-            if coordination.random.chance(1, in: 6) { return try tidyParts(on: node) }
-            propose(try drawPartedWrite(node.reader), on: node) { _ in }
+        simulation.after(20...80) { [self] in
+            step()
+            guard !isHealing, clients.workload.isSetUp, let node = simulation.anyNode() else { return }
+            if simulation.taskRandom.chance(1, in: 6) { return try tidyParts(on: node) }
+            clients.propose(try drawPartedWrite(node.reader), on: node) { _ in }
         }
     }
 
-    func drainPartTasks(until deadline: UInt64) throws {
+    private func drainPartTasks(until deadline: UInt64) throws {
         while let snapshot = checker?.reference.snapshot, try !MetadataReader(snapshot, tier: .all).partTasks().isEmpty {
             try tally.ensure(.releasedBodiesArrive, now < deadline, "work on parts is never finished")
-            if let node = anyNode() { try tidyParts(on: node) }
-            try run(for: 100_000)
+            if let node = simulation.anyNode() { try tidyParts(on: node) }
+            try simulation.run(for: 100_000)
         }
     }
 
     /// On any node, since one that was deposed may still send a step.
     private func tidyParts(on node: SimulatedNode) throws {
-        let tasks = try node.reader.partTasks().shuffled(using: &coordination.random).prefix(2)
+        let tasks = try node.reader.partTasks().shuffled(using: &simulation.taskRandom).prefix(2)
         if tasks.isEmpty { return }
-        propose(.change(TidyParts.run(Array(tasks)).change), on: node) { [self] result in
+        clients.propose(.change(TidyParts.run(Array(tasks)).change), on: node) { [self] result in
             guard case .success = result else { return }
-            coordination.oracle.count(.tidied)
+            simulation.coordination.oracle.count(.tidied)
             try checkReleasedParts(node.reader)
         }
     }
@@ -59,8 +68,8 @@ extension Simulation {
             return .change(CreateBucket(name: name, owner: owner, location: "").change)
         }
         let bucket = Action.reference(name)
-        let keys: [ObjectKey] = Self.partedKeys.shuffled(using: &coordination.random).map { Action.key($0) }
-        switch coordination.random.next(below: 12) {
+        let keys: [ObjectKey] = Self.partedKeys.shuffled(using: &simulation.taskRandom).map { Action.key($0) }
+        switch simulation.taskRandom.next(below: 12) {
         case 0: return .change(RenameObject(bucket: bucket, source: keys[0], destination: keys[1], owner: owner).change)
         case 1: return .change(DeleteObject(bucket: bucket, key: keys[0], owner: owner).change)
         default: break
@@ -73,7 +82,7 @@ extension Simulation {
         let (etag, count) = (EntityTag(high: 0, low: 1), PartLimits.entryCountMax + 1)
         for first in stride(from: 1, through: count, by: Self.partsPerBatch)
         where try reader.record(KeySchema.part(open.id, UInt16(first)), in: KeySchema.parts, PartRecord.decode) == nil {
-            let shift = coordination.random.next(below: 20)
+            let shift = simulation.taskRandom.next(below: 20)
             return .batchOps(
                 (first..<first + Self.partsPerBatch).map { (number: Int) -> MetadataChange in
                     let size = MetadataStateMachine.partByteCountMin + UInt64(number + shift)
@@ -81,7 +90,7 @@ extension Simulation {
                     return PutPart(upload: upload, number: UInt16(number), body: body, etag: etag, checksum: nil).change
                 })
         }
-        if coordination.random.chance(1, in: 4) { return .change(.abortMultipartUpload(upload)) }
+        if simulation.taskRandom.chance(1, in: 4) { return .change(.abortMultipartUpload(upload)) }
         let parts = (1...UInt16(count)).map { CompletedPart(number: $0, etag: .tag(etag), checksum: nil) }
         return .change(CompleteMultipartUpload(upload: upload, parts: parts).change)
     }

@@ -1,26 +1,12 @@
 import Raft
 import ReplicaCore
 
-/// What operators do: they change members, hand leadership over, ask for snapshots, compare the states of all members, and replace nodes
-/// whose disks are lost.
-struct OperatorState {
+/// Operators change members, transfer leadership, ask for snapshots, compare states, and replace nodes whose disks are lost.
+final class SimulatedOperators: SimulationPart {
     /// Commands without an outcome, and where they were given.
-    var waiting: [UInt64: ProcessReference] = [:]
+    private var waiting: [UInt64: ProcessReference] = [:]
     /// What is done with their outcomes.
     var sequels: [UInt64: (CommandOutcome) throws -> Void] = [:]
-}
-
-extension Simulation {
-    /// Who leads, as far as one can see from outside: of several the one of the latest term.
-    func leader() -> SimulatedNode? {
-        var best: SimulatedNode?
-        for node in nodes {
-            guard let core = node.process?.replica.local.core, core.role == .leader else { continue }
-            if let term = best?.process?.replica.local.core.term, term >= core.term { continue }
-            best = node
-        }
-        return best
-    }
 
     /// - Parameter isForwarded: the node passes it on to the leader.
     func ask(
@@ -28,35 +14,37 @@ extension Simulation {
         then: ((CommandOutcome) throws -> Void)? = nil
     ) {
         guard node.isUp else { return }
-        tokenCount += 1
-        operators.waiting[tokenCount] = node.reference
-        operators.sequels[tokenCount] = then
-        let (token, deadline) = (RequestToken(tokenCount), node.clockReading(at: now).adding(milliseconds: 1_000))
+        simulation.tokenCount += 1
+        waiting[simulation.tokenCount] = node.reference
+        sequels[simulation.tokenCount] = then
+        let (token, deadline) = (RequestToken(simulation.tokenCount), node.clockReading(at: now).adding(milliseconds: 1_000))
         let event: ReplicaEvent = isForwarded ? .ask(token, command, deadline: deadline) : .command(token, command)
-        schedule(.replica(event), on: node, after: 0)
+        simulation.schedule(.replica(event), on: node, after: 0)
     }
 
     func completedCommand(_ token: RequestToken, _ outcome: CommandOutcome) throws(InvariantViolation) {
-        let place = operators.waiting.removeValue(forKey: token.rawValue)
-        if let then = operators.sequels.removeValue(forKey: token.rawValue) { try resume { try then(outcome) } }
+        let place = waiting.removeValue(forKey: token.rawValue)
+        if let then = sequels.removeValue(forKey: token.rawValue) { try simulation.resume { try then(outcome) } }
         guard case .verified(let comparison) = outcome, let place else { return }
         try checker?.compared(comparison, by: nodes[place.node - 1].id)
-        if comparison.rows.allSatisfy({ $0.digest != nil }) { statistics.comparisonCount += 1 }
+        if comparison.rows.allSatisfy({ $0.digest != nil }) { simulation.statistics.comparisonCount += 1 }
     }
 
     /// Commands that a live process still owes an answer.
     var hasWaitingCommands: Bool {
-        operators.waiting.values.contains { nodes[$0.node - 1].life == $0.life && nodes[$0.node - 1].isUp }
+        waiting.values.contains { nodes[$0.node - 1].life == $0.life && nodes[$0.node - 1].isUp }
     }
 
     // MARK: Members
 
     func changeMembers(_ random: inout SeededRandom) {
-        guard let leader = leader(), let configuration = newestConfiguration else { return }
+        guard let leader = simulation.leader(), let configuration = simulation.newestConfiguration else { return }
         let members = configuration.members
         // Nobody takes healthy voters away while others are in danger.
         let isInDanger = configuration.voters.contains { id in
-            node(id).map { $0.isDamaged || $0.isWiped || $0.condition != .serves || hasDamagedBody($0) } ?? true
+            simulation.node(id).map {
+                $0.isDamaged || $0.isWiped || $0.condition != .serves || simulation.bodies.hasDamagedBody($0)
+            } ?? true
         }
         guard !isInDanger else { return }
         let spare = nodes.filter { !members.contains($0.id) && $0.condition == .serves && !$0.isWiped && $0.isUp }
@@ -79,17 +67,17 @@ extension Simulation {
 
     private func newNode() -> SimulatedNode? {
         guard nodes.count < Network.nodeCountMax - 1 else { return nil }
-        let node = addNode()
-        schedule(.restart(node.number), after: 1_000)
+        let node = simulation.addNode()
+        simulation.schedule(.restart(node.number), after: 1_000)
         return node
     }
 
     /// Replaces members that cannot come back; compares the states of all when there is none.
     func operatorTurn() throws(InvariantViolation) {
-        if !isHealing { schedule(.operatorTurn, after: UInt64(random.next(in: 100_000...500_000))) }
-        guard let leader = leader(), let configuration = newestConfiguration else { return }
+        if !isHealing { simulation.schedule(.operatorTurn, after: UInt64(simulation.random.next(in: 100_000...500_000))) }
+        guard let leader = simulation.leader(), let configuration = simulation.newestConfiguration else { return }
         let gone = configuration.members.first { id in
-            guard let node = node(id) else { return true }
+            guard let node = simulation.node(id) else { return true }
             return node.condition != .serves || node.isWiped
         }
         guard !hasWaitingCommands else { return }

@@ -6,8 +6,8 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-/// What a run with outside stores keeps.
-struct SimulatedOutside {
+/// Bodies in outside stores. Any node may act as the mover, on a stale state, while others do the same.
+final class SimulatedOutside: SimulatedFeature {
     static let stores = ["near", "far"]
 
     let oracle: OutsideOracle
@@ -25,36 +25,46 @@ struct SimulatedOutside {
     /// The names of the claims that operators have tried to take, each with its restore if it has one.
     var claims: [String: RestoreID?] = [:]
 
-    init(seed: UInt64, tally: InvariantTally) {
-        random = SeededRandom(seed: seed ^ 0x4f_7574_7369_6465)
-        oracle = OutsideOracle(tally: tally)
+    override init(_ simulation: Simulation) {
+        random = SeededRandom(seed: simulation.settings.seed ^ 0x4f_7574_7369_6465)
+        oracle = OutsideOracle(tally: simulation.tally)
         faultInterval = random.pick([30, 200])
         keepMilliseconds = random.pick([0, 300])
         limit = DeletionLimit(floor: BodyCount(count: random.pick([3, 1000]), bytes: .max))
+        super.init(simulation)
     }
-}
 
-/// Writers and movers. Any node may act as the mover, on a stale state, while others do the same.
-extension Simulation {
-    func outsideTurn() throws {
-        after(isHealing ? 40...60 : 5...50) { try self.outsideTurn() }
+    override var isEnabled: Bool { settings.hasOutside }
+
+    override func begin() throws(InvariantViolation) { try simulation.resume(outsideTurn) }
+
+    override func historyBegan() { checker?.outside = oracle }
+
+    override func conclude() { simulation.statistics.outsideEvents = oracle.events }
+
+    override func report() -> [String] { oracle.lines }
+
+    // MARK: Writing
+
+    private func outsideTurn() throws {
+        simulation.after(isHealing ? 40...60 : 5...50) { try self.outsideTurn() }
         if isHealing { return try drainOutside() }
-        guard workload.isSetUp, let node = anyNode(), node.pausedUntil <= now else { return }
-        let store = outside.random.pick(SimulatedOutside.stores)
+        guard clients.workload.isSetUp, let node = simulation.anyNode(), node.pausedUntil <= now else { return }
+        let store = random.pick(SimulatedOutside.stores)
         guard node.process?.machine.outside?[store: store] != nil else {
-            let id = OutsideID(high: outside.random.next(), low: 0)
+            let id = OutsideID(high: random.next(), low: 0)
             return log(.register(store: store, id: id, lineage: id), on: node)
         }
-        if outside.random.chance(1, in: 8) { outside.fullStore = outside.random.chance(1, in: 4) ? store : nil }
-        if outside.random.chance(1, in: 40) { outside.earlier[store] = outside.oracle[store] }
-        if outside.random.chance(1, in: 16) { try stamp(store, on: node) }
-        switch outside.random.next(below: 16) {
+        if random.chance(1, in: 8) { fullStore = random.chance(1, in: 4) ? store : nil }
+        if random.chance(1, in: 40) { earlier[store] = oracle[store] }
+        if random.chance(1, in: 16) { try stamp(store, on: node) }
+        switch random.next(below: 16) {
         case 0..<4: writeOutside(to: store, on: node)
         case 4..<6:
-            let place: BodyPlace = settings.hasBodies && outside.random.chance(1, in: 2) ? .local : .store(store)
-            let bucket = outside.random.pick(Workload.buckets)
+            let place: BodyPlace = settings.hasBodies && random.chance(1, in: 2) ? .local : .store(store)
+            let bucket = random.pick(Workload.buckets)
             let places: [BodyPlace] = [.local] + SimulatedOutside.stores.map { .store($0) }
-            let source: BodyPlace? = outside.random.chance(1, in: 4) ? outside.random.pick(places) : nil
+            let source: BodyPlace? = random.chance(1, in: 4) ? random.pick(places) : nil
             log(.place(bucket: bucket, place, move: true, from: source), on: node)
         case 6..<12: try moveBodies(countMax: 3, on: node)
         case 12: try claimOrDrop(on: node)
@@ -63,19 +73,19 @@ extension Simulation {
     }
 
     private func writeOutside(to store: String, on node: SimulatedNode) {
-        tokenCount += 1
-        let id = BodyID(origin: 0, sequence: tokenCount).bornOutside
+        simulation.tokenCount += 1
+        let id = BodyID(origin: 0, sequence: simulation.tokenCount).bornOutside
         // A body that can move back must be small, because the nodes fetch it in tiny pieces.
         let unit = settings.hasBodies ? BodyTimes.pieceByteCount : OutsideSegments.contentByteCount
-        let body = StoredBody(id: id, length: unit * UInt64(outside.random.next(in: 1...3)))
-        let object = KeyedHistory.Object(bucket: Workload.plainBucket, key: "outside\(outside.random.next(below: 3))")
-        let put = Action.put(object, value: id.sequence, condition: outside.random.chance(1, in: 8) ? .absent : .none)
-        let action: Action = outside.random.chance(1, in: 8) ? .putMoving : put
+        let body = StoredBody(id: id, length: unit * UInt64(random.next(in: 1...3)))
+        let object = KeyedHistory.Object(bucket: Workload.plainBucket, key: "outside\(random.next(below: 3))")
+        let put = Action.put(object, value: id.sequence, condition: random.chance(1, in: 8) ? .absent : .none)
+        let action: Action = random.chance(1, in: 8) ? .putMoving : put
         guard let payload = action.payload(number: id.sequence, body: body) else { return }
         makeCopy(of: body, in: store, forMove: false, on: node) { [self] _ in
-            propose(payload, on: node) { [self] result in
+            clients.propose(payload, on: node) { [self] result in
                 if result == nil { log(.discard(id), on: node) }
-                if result == .failure(.lapsedReservation) { outside.oracle.count(.lapsed) }
+                if result == .failure(.lapsedReservation) { oracle.count(.lapsed) }
             }
         }
     }
@@ -84,14 +94,16 @@ extension Simulation {
         of body: StoredBody, in store: String, forMove: Bool, on node: SimulatedNode, then: @escaping (OutsideCopy) -> Void
     ) {
         guard let lineage = node.process?.machine.outside?.lineage else { return }
-        let nonce = outside.random.next()
+        let nonce = random.next()
         func put(_ segment: UInt64, of copy: OutsideCopy) {
             guard segment < OutsideSegments(length: body.length).count else {
                 // A writer may give up while its change is on its way, or long after it has taken effect.
-                if !isHealing, outside.random.chance(1, in: 4) {
-                    after(outside.random.pick([0...20, 0...1000]), on: node) { self.abort(copy, putCount: segment, on: node) }
+                if !isHealing, random.chance(1, in: 4) {
+                    simulation.after(random.pick([0...20, 0...1000]), on: node) {
+                        self.abort(copy, putCount: segment, on: node)
+                    }
                 }
-                return soon(on: node) { then(copy) }
+                return simulation.soon(on: node) { then(copy) }
             }
             if segment == 2 { log(.renew(copy), on: node) }
             putKey(copy.key(segment: segment), in: store, from: node) { isPut in
@@ -113,7 +125,7 @@ extension Simulation {
             return .delete(keys) { _ in .done(true) }
         }
         log(.release([copy]), on: node) { [self] _ in
-            try drive(deletion, in: copy.store, on: node) { if $0 == true { self.outside.oracle.count(.aborted) } }
+            try drive(deletion, in: copy.store, on: node) { if $0 == true { self.oracle.count(.aborted) } }
         }
     }
 
@@ -124,9 +136,9 @@ extension Simulation {
         for placement in try reader.placements() where placement.job != nil {
             log(.advanceJob(bucket: placement.bucket), on: node)
         }
-        for move in try reader.moves(after: nil, countMax: .max).shuffled(using: &outside.random).prefix(countMax) {
+        for move in try reader.moves(after: nil, countMax: .max).shuffled(using: &random).prefix(countMax) {
             let isWhole = try reader.bodyReference(move.body.id)?.copy.map {
-                outside.oracle.isWhole($0, length: move.body.length)
+                oracle.isWhole($0, length: move.body.length)
             }
             if isWhole ?? (node.bodies[move.body.id]?.isDamaged == false) { advance(MoveAttempt(move), on: node) }
         }
@@ -136,7 +148,7 @@ extension Simulation {
         func next(_ change: (inout MoveAttempt) -> Void) {
             var attempt = attempt
             change(&attempt)
-            soon(on: node) { [attempt] in self.advance(attempt, on: node) }
+            simulation.soon(on: node) { [attempt] in self.advance(attempt, on: node) }
         }
         let body = attempt.move.body
         switch attempt.step {
@@ -146,14 +158,14 @@ extension Simulation {
             }
             uploadFiles(of: body, from: node)
             next { $0.copied(to: nil) }
-        case .readBack(let copy): if outside.oracle.isWhole(copy, length: body.length) { next { $0.verified() } }
+        case .readBack(let copy): if oracle.isWhole(copy, length: body.length) { next { $0.verified() } }
         case .propose(let change): log(change, on: node) { reply in if let reply { next { $0.applied(reply: reply) } } }
         case .confirm(let index):
-            after(1...30, on: node) { [self] in
+            simulation.after(1...30, on: node) { [self] in
                 let keepers = reachableMembers(from: node).filter {
                     $0.bodies[body.id] != nil && $0.process?.machine.appliedIndex ?? .zero >= LogIndex(index)
                 }
-                outside.oracle.keepers[index] = keepers.map(\.number)
+                oracle.keepers[index] = keepers.map(\.number)
                 // They may be too few, which the log must notice.
                 next { $0.confirmed(by: keepers.map(\.id.rawValue)) }
             }
@@ -163,15 +175,17 @@ extension Simulation {
 
     private func reachableMembers(from node: SimulatedNode) -> [SimulatedNode] {
         let members = node.process?.replica.local.core.configuration.members ?? []
-        return members.compactMap { self.node($0) }.filter { !$0.isWiped && ($0 === node || canTalk(node, $0)) }
+        return members.compactMap { simulation.node($0) }.filter {
+            !$0.isWiped && ($0 === node || simulation.canTalk(node, $0))
+        }
     }
 
     /// The upload may reach any of the members, or none. Only the confirmation counts.
     private func uploadFiles(of body: StoredBody, from node: SimulatedNode) {
-        for member in reachableMembers(from: node) where !member.isDiskFull && (isHealing || outside.random.chance(3, in: 4)) {
+        for member in reachableMembers(from: node) where !member.isDiskFull && (isHealing || random.chance(3, in: 4)) {
             member.process?.bodies?.ledger.receptionBegan(body.id)
-            after(0...3, on: member) {
-                self.put(body, member)
+            simulation.after(0...3, on: member) {
+                self.simulation.bodies.put(body, member)
                 member.process?.bodies?.ledger.receptionEnded(body.id, isStored: true)
             }
         }
