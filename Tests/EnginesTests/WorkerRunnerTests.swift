@@ -136,6 +136,22 @@ final class WorkerRunnerTests: Sendable {
         #expect(runner.statuses.count == 1)
     }
 
+    @Test("A runner that is told of elections does not poll, and its workers keep their rhythm")
+    func election() async throws {
+        let runner = WorkerRunner(clock: clock, logger: Logger(label: "test"), isToldOfElections: true) {
+            self.isOn.withLock { $0 }
+        }
+        runner.start([Worker("w", WorkerSchedule(every: .seconds(10), on: .leader)) { _ in .idle }])
+        try await wait { runner.statuses[0].state == .standby }
+        #expect(clock.sleeperCount == 0)
+        clock.advance(by: .seconds(33))
+        isOn.withLock { $0 = true }
+        runner.noteElection()
+        #expect(try await pass(2) == [7, 10])
+        #expect(runner.statuses[0].state == .idle)
+        await runner.stop()
+    }
+
     @Test("Both a wake-up and the period end an idle wait")
     func wakeUps() async throws {
         let wakeUps = AsyncStream.makeStream(of: Void.self)

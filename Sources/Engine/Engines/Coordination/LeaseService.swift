@@ -15,6 +15,8 @@ package final class LeaseService: Sendable {
     private let keeper = Mutex<LeaseKeeper?>(nil)
     /// In which the keeper began.
     private let keeperTerm = Atomic<UInt64>(0)
+    /// The applied index at which there were no leases. Only a later entry can add one.
+    private let idleIndex = Mutex<UInt64?>(nil)
     private let keepAlives = LeaseQueue(pause: LeaseService.pause)
     private let inquiries = LeaseQueue(pause: .zero)
     private let renewals = Atomic<Int>(0)
@@ -129,10 +131,13 @@ package final class LeaseService: Sendable {
     }
 
     private func hasLeases() async throws(EngineError) -> Bool {
-        guard engine.canStore(.coordination) else { return false }
-        return try await engine.read(.eventual) { reader throws(MetadataReadError) in
+        let index = engine.publication.appliedIndex
+        guard engine.canStore(.coordination), index != idleIndex.withLock({ $0 }) else { return false }
+        let hasLeases = try await engine.read(.eventual) { reader throws(MetadataReadError) in
             try reader.metadata.coordination()?.leaseCount ?? 0 > 0
         }
+        if !hasLeases { idleIndex.withLock { $0 = index } }
+        return hasLeases
     }
 
     private func beginEpoch() async throws(EngineError) {

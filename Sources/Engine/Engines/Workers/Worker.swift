@@ -27,7 +27,7 @@ package struct Worker: Sendable {
     ///   - unit: what the step counts with `WorkerContext.advance`, in the plural.
     ///   - state: what one step leaves for the next, such as a cursor.
     ///   - step: must return soon after its task is cancelled.
-    ///   - standBy: runs in place of the step while the work belongs to another node.
+    ///   - standBy: runs at least once when the work belongs to another node.
     ///   - stop: runs once, after the last step.
     package init<State: SendableMetatype>(
         _ name: String, _ schedule: WorkerSchedule, unit: String? = nil, state: @autoclosure @escaping @Sendable () -> State,
@@ -70,7 +70,7 @@ package struct WorkerSchedule: Sendable {
     let wakeUps: WakeUps?
 
     /// - Parameters:
-    ///   - period: how often an idle worker looks for work, and how often one on standby checks for leadership.
+    ///   - period: how often an idle worker looks for work, and how soon one on standby starts on a new leader.
     ///   - delay: the time before the first step.
     ///   - retry: the delay after a failure doubles from the lower bound to the upper one. The default is the period.
     ///   - patience: the worker is stuck once it has been failing, or in one step without progress, for this long.

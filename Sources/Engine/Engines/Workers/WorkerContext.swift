@@ -13,11 +13,14 @@ package final class WorkerContext: Sendable {
     private let schedule: WorkerSchedule
     private let logger: Logger
     private let isInCharge: @Sendable () -> Bool
+    /// Nil if the runner is not told of elections.
+    let elections: WorkerSchedule.WakeUps?
     private let record = Mutex(WorkerRecord())
 
-    init(_ worker: Worker, clock: any WorkerClock, logger: Logger, isInCharge: @escaping @Sendable () -> Bool) {
+    init(_ worker: Worker, in runner: WorkerRunner) {
         (name, unit, schedule) = (worker.name, worker.unit, worker.schedule)
-        (self.clock, self.logger, self.isInCharge) = (clock, logger, isInCharge)
+        (clock, logger, isInCharge) = (runner.clock, runner.logger, runner.isInCharge)
+        elections = runner.isToldOfElections ? AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1)) : nil
     }
 
     var status: WorkerStatus {
@@ -77,7 +80,13 @@ package final class WorkerContext: Sendable {
                 standBy()
                 record.withLock { ($0.activity, $0.streak) = (.standby, nil) }
                 loggedLevel = nil
-                try? await clock.sleep(until: start.advanced(by: schedule.period))
+                var periodCount = 1
+                if let elections, await Self.receive(from: elections.stream) {
+                    standBy()
+                    // Each worker keeps its own rhythm, so that they do not all start in the moment of an election.
+                    periodCount += Int(start.duration(to: clock.now) / max(schedule.period, .milliseconds(1)))
+                }
+                try? await clock.sleep(until: start.advanced(by: schedule.period * periodCount))
                 continue
             }
             record.withLock { ($0.activity, $0.aliveAt, $0.hasStepFailed) = (.working, start, false) }

@@ -11,11 +11,22 @@ package final class WorkerRunner: Sendable {
     package let clock: any WorkerClock
     /// Whether this node does the work that one node does for all.
     package let isInCharge: @Sendable () -> Bool
-    private let logger: Logger
+    let isToldOfElections: Bool
+    let logger: Logger
     private let state = Mutex(State())
 
-    package init(clock: any WorkerClock = RealClock(), logger: Logger, isInCharge: @escaping @Sendable () -> Bool = { true }) {
+    /// - Parameter isToldOfElections: promises calls of `noteElection`, so that workers on standby need not poll.
+    package init(
+        clock: any WorkerClock = RealClock(), logger: Logger, isToldOfElections: Bool = false,
+        isInCharge: @escaping @Sendable () -> Bool = { true }
+    ) {
         (self.clock, self.logger, self.isInCharge) = (clock, logger, isInCharge)
+        self.isToldOfElections = isToldOfElections
+    }
+
+    /// Call this after `isInCharge` has become true.
+    package func noteElection() {
+        for (context, _) in state.withLock({ $0.running }) { context.elections?.continuation.yield() }
     }
 
     /// Sorted by name.
@@ -29,7 +40,7 @@ package final class WorkerRunner: Sendable {
         state.withLock { state in
             var group = WorkerGroup(tasks: [])
             for worker in workers where !state.isCancelled {
-                let context = WorkerContext(worker, clock: clock, logger: logger, isInCharge: isInCharge)
+                let context = WorkerContext(worker, in: self)
                 // A worker that a request starts must not inherit that request's task-local values.
                 let task = Task.detached { await context.run(worker) }
                 state.running.append((context, task))

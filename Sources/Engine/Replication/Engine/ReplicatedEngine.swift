@@ -128,6 +128,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     /// Begins to talk to the peers. - Returns: the address where they reach this node.
     package func start() async throws -> SocketAddress {
+        let announce: @Sendable () -> Void = { [workers] in workers.noteElection() }
+        node.onElection.withLock { $0 = announce }
         clocks.start(node)
         await startPromoter()
         let address = try await node.start()
@@ -152,6 +154,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     private func shutDown() async {
         workers.cancel()
+        node.onElection.withLock { $0 = nil }
         space.stop()
         clocks.stop()
         restorer.cancel()

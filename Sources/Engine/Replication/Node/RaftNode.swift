@@ -86,6 +86,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     private let removal = Atomic<Bool>(false)
     private let version = Atomic<UInt32>(0)
     private let leadership = Atomic<Bool>(false)
+    /// Called on the loop after this node has become the leader.
+    let onElection = Mutex<(@Sendable () -> Void)?>(nil)
     let publishedTopology: Mutex<Topology>
 
     /// As of the last entry that is applied here.
@@ -489,6 +491,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             metrics.softState(softState)
             redirectLeaseCalls(softState)
             leadership.store(softState.role == .leader, ordering: .relaxed)
+            if isLeader { onElection.withLock { $0 }?() }
             logger.notice(
                 "role or leader changed",
                 metadata: [
