@@ -238,7 +238,12 @@ let package = Package(
                 "MetadataState", "ObjectDataStore", "Raft", "RaftStorage", "ReplicaCore", "Replication", "Logging", "NIOCore",
             ]),
         tests("Tests/BodyCoreTests", ["BodyCore", "BodyIdentity", "MetadataState", "Raft", "ReplicaCore"]),
-        tests("Tests/BodyReplicationTests", ["BodyCore", "BodyIdentity", "BodyReplication", "ReplicaCore", "NIOCore"]),
+        tests(
+            "Tests/BodyReplicationTests",
+            [
+                "BodyCore", "BodyIdentity", "BodyReplication", "Engines", "FileAccess", "FileAccessTestKit", "MetadataState",
+                "ObjectDataStore", "PeerTransport", "Raft", "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
+            ]),
         tests("Tests/ChecksumTests", ["Checksum"]),
         tests("Tests/ConnectionFailuresTests", ["ConnectionFailures", "NIOCore"]),
         tests("Tests/EncryptionTests", ["BodyIdentity", "Encryption", "Engines", "MetadataState", "Crypto", "NIOCore"]),
@@ -246,7 +251,7 @@ let package = Package(
             "Tests/EnginesTests",
             [
                 "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore", "LogTestKit",
-                "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOPosix",
+                "Maintenance", "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOPosix",
             ]),
         tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),

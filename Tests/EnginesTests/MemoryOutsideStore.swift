@@ -7,6 +7,8 @@ final class MemoryOutsideStore: OutsideStore {
         var objects: [String: ByteBuffer] = [:]
         var failure: OutsideStoreError?
         var gets: [(key: String, range: Range<UInt64>?)] = []
+        var listingsHang = false
+        var hungCount = 0
     }
 
     private actor Stream: OutsideStream {
@@ -39,6 +41,17 @@ final class MemoryOutsideStore: OutsideStore {
         set { state.withLock { $0.gets = newValue } }
     }
 
+    /// A listing that begins meanwhile ends only when its task is cancelled.
+    var listingsHang: Bool {
+        get { state.withLock { $0.listingsHang } }
+        set { state.withLock { $0.listingsHang = newValue } }
+    }
+
+    var hungCount: Int { state.withLock { $0.hungCount } }
+
+    /// Puts an empty object as another client would, whatever `failure` says.
+    func plant(_ key: String) { state.withLock { $0.objects[key] = ByteBuffer() } }
+
     func put(_ key: String, _ bytes: ByteBuffer) async throws(OutsideStoreError) {
         if let failure { throw failure }
         state.withLock { $0.objects[key] = bytes.slice() }
@@ -54,6 +67,11 @@ final class MemoryOutsideStore: OutsideStore {
 
     func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage {
         if let failure { throw failure }
+        if listingsHang {
+            state.withLock { $0.hungCount += 1 }
+            try? await Task.sleep(for: .seconds(3600))
+            throw OutsideStoreError(.slow, "no answer")
+        }
         let found = objects.filter { $0.key.hasPrefix(prefix) && $0.key > key ?? "" }.sorted { $0.key < $1.key }
         return OutsidePage(found.prefix(1000).map { ($0.key, UInt64($0.value.readableBytes)) }, isLast: found.count <= 1000)
     }

@@ -1,0 +1,83 @@
+import BodyCore
+import BodyIdentity
+import BodyReplication
+import Engines
+import FileAccess
+import FileAccessTestKit
+import MetadataState
+import NIOCore
+import ObjectDataStore
+import Raft
+import Testing
+
+@Suite("The exchange of bodies between nodes", .timeLimit(.minutes(2)))
+struct BodyExchangeTests {
+    @Test("A node whose disk fails is no holder, even if it is the sender", arguments: [0, 1])
+    func holders(failing: Int) async throws {
+        try await BodyNode.withCluster { node, peers in
+            var sound = [node] + peers
+            let broken = sound.remove(at: failing)
+            broken.disk.inject(.failure(.io), atNext: "rename")
+            let receipt = try await node.upload()
+            #expect(receipt.holders == sound.map(\.id.rawValue))
+            for holder in sound {
+                holder.disk.crash()
+                #expect(await holder.has(receipt.body))
+            }
+            #expect(await !broken.has(receipt.body))
+        }
+    }
+
+    @Test("An upload that no quorum has space for fails, and leaves no file")
+    func noQuorum() async throws {
+        try await BodyNode.withCluster { node, peers in
+            for peer in peers { peer.disk.setAvailableByteCount(1 << 20) }
+            let error = await #expect(throws: EngineError.self) { try await node.upload() }
+            #expect(error?.code == .noSpace)
+            for member in [node] + peers { #expect(member.paths() == []) }
+        }
+    }
+
+    @Test("Receivers that lose the sender drop their part, and get the body again if the sender lives")
+    func lostSender() async throws {
+        try await BodyNode.withCluster { node, peers in
+            let writer = try await ReplicatedBodyStore(node.keeper, requirement: .majority).makeWriter()
+            try await writer.write(BodyNode.content)
+            for peer in peers {
+                try await eventually { !peer.paths().isEmpty }
+                node.exchange.lost(peer.id)
+                peer.exchange.lost(node.id)
+                try await eventually { peer.paths().isEmpty }
+            }
+            let body = try await writer.finish().body
+            for peer in peers { try await eventually { await peer.has(body) } }
+        }
+    }
+
+    @Test("Closing fails an upload that waits for peers that hang")
+    func shutdown() async throws {
+        try await BodyNode.withCluster { node, peers in
+            for peer in peers { peer.hang() }
+            let upload = Task { try await node.upload() }
+            try await eventually {
+                peers.allSatisfy { $0.hasIgnoredMessage } && node.paths().contains { !$0.contains("/tmp/") }
+            }
+            await node.exchange.close()
+            let error = await #expect(throws: EngineError.self) { try await upload.value }
+            #expect(error?.code == .unavailable && node.paths() == [])
+        }
+    }
+
+    @Test("A peer's silence is no evidence that a body is lost")
+    func silence() async throws {
+        try await BodyNode.withCluster(readMilliseconds: 1) { node, peers in
+            let body = try await node.put()
+            await node.files.delete([body.id])
+            for peer in peers { peer.hang() }
+            let error = await #expect(throws: BodyStoreError.self) { try await node.read(body) }
+            #expect(error?.reported.code == .unavailable)
+            #expect(try await node.keeper.findLoss(survivors: [node.id]).bodyCount == 1)
+            await #expect(throws: EngineError.self) { try await node.keeper.findLoss(survivors: [node.id, peers[0].id]) }
+        }
+    }
+}

@@ -1,0 +1,1 @@
+../EnginesTests/ManualClock+Driving.swift
