@@ -1,4 +1,4 @@
-package import KeyValueStore
+import KeyValueStore
 package import MetadataState
 
 extension Administrator {
