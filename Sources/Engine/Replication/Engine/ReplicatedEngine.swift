@@ -89,7 +89,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         self.clocks = clocks
         let stamp = SharedStamp(
             ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
-        workers = WorkerRunner(clock: configuration.workerClock, workers: workers, logger: logger) { node.isLeader }
+        workers = WorkerRunner(clock: configuration.workerClock, logger: logger, isToldOfElections: true) { node.isLeader }
         keeper = BodyKeeper(
             node.bodies, publication: node.publication, settings: configuration.bodyKeeper, clock: configuration.workerClock,
             onReport: { node.post(.event($0)) }
