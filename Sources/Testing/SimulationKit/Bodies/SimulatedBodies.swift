@@ -53,7 +53,7 @@ final class SimulatedBodies: SimulatedFeature {
     /// The file is there, durably.
     func put(_ body: StoredBody, _ node: SimulatedNode) {
         node.bodies[body.id] = BodyFile(length: body.length)
-        checker?.bodies.stored(body.id, on: node.number)
+        simulation.checker?.bodies.stored(body.id, on: node.number)
     }
 
     func delete(_ ids: [BodyID], _ node: SimulatedNode) throws(InvariantViolation) {
@@ -61,7 +61,7 @@ final class SimulatedBodies: SimulatedFeature {
             if node.process?.machine.outside != nil, (try? node.reader.needsFile(of: id)) ?? true { continue }
             node.bodies[id] = nil
             if settings.hasRestores { tally.count(.restoredFilesStay) }
-            try checker?.bodies.deleted(id, on: node.number)
+            try simulation.checker?.bodies.deleted(id, on: node.number)
         }
     }
 
@@ -182,7 +182,7 @@ final class SimulatedBodies: SimulatedFeature {
 
     /// A fault or a change of members has taken copies away.
     func checkBodiesExist(_ circumstance: String) throws(InvariantViolation) {
-        guard settings.hasBodies, let checker, !checker.bodies.isForced else { return }
+        guard settings.hasBodies, let checker = simulation.checker, !checker.bodies.isForced else { return }
         let members = simulation.newestConfiguration?.members ?? []
         let disks = members.compactMap { simulation.node($0) }.filter { $0.condition == .serves }
         for id in checker.bodies.named.keys.sorted() where !checker.bodies.lost.contains(id) {
@@ -194,7 +194,7 @@ final class SimulatedBodies: SimulatedFeature {
 
     /// What a healed cluster has still to do about bodies; nil: nothing.
     var fileObstacle: String? {
-        guard settings.hasBodies, let named = checker?.bodies.named else { return nil }
+        guard settings.hasBodies, let named = simulation.checker?.bodies.named else { return nil }
         for node in simulation.healthyMembers where node.profile.role == .member {
             guard let process = node.process else { return "node \(node.number) is down" }
             for case .uploads(let process, let stream) in clients.workload.clients where process == node.reference {

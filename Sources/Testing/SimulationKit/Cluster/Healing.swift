@@ -35,7 +35,7 @@ final class Healing: SimulationPart {
         simulation.reconnectAll()
         clients.workload.isStopping = true
         // Who has seen two disks under one id founds nothing before an operator starts it again.
-        for node in nodes where checker == nil && node.isUp {
+        for node in nodes where simulation.checker == nil && node.isUp {
             try simulation.stop(node, losing: .kill, reason: "an operator starts it again")
             simulation.schedule(.restart(node.number), after: 5_000)
         }
@@ -61,7 +61,7 @@ final class Healing: SimulationPart {
             guard hasHealthyQuorum else { return try checkChanges() }
             guard let obstacle = obstacle else {
                 tally.count(.convergesWhenHealed)
-                if settings.hasBodies, checker?.bodies.named.isEmpty == false { tally.count(.bodiesAreAsReferenced) }
+                if settings.hasBodies, simulation.checker?.bodies.named.isEmpty == false { tally.count(.bodiesAreAsReferenced) }
                 return try checkChanges()
             }
             if now > nextOperatorTurn {
@@ -80,7 +80,7 @@ final class Healing: SimulationPart {
 
     /// Compares the whole change feed of every node, and looks at the pair of objects and at the one that moves.
     private func checkChanges() throws(InvariantViolation) {
-        guard let reference = checker?.reference else { return }
+        guard let reference = simulation.checker?.reference else { return }
         for node in simulation.healthyMembers {
             if let process = node.process { try simulation.checkFeed(node, process) }
         }
@@ -113,7 +113,7 @@ final class Healing: SimulationPart {
 
     /// A disk may have been wiped between the moment when its node was looked at and the entry that added it: the member is the old one.
     private func markReplacedDisks() {
-        for member in checker?.reference.state.members ?? [] {
+        for member in simulation.checker?.reference.state.members ?? [] {
             guard let node = simulation.node(member.node), node.incarnation != member.identity.incarnation else { continue }
             node.isWiped = true
         }
@@ -134,7 +134,7 @@ final class Healing: SimulationPart {
 
     /// What is still missing; nil: the cluster has converged.
     private var obstacle: String? {
-        guard let checker else { return "nothing is founded" }
+        guard let checker = simulation.checker else { return "nothing is founded" }
         guard let leader = simulation.leader(), let core = leader.process?.replica.local.core else {
             let newest = simulation.newestConfiguration ?? Configuration()
             return "nobody leads; voters \(newest.voters) and \(newest.outgoingVoters), learners \(newest.learners)"
@@ -214,7 +214,7 @@ final class Healing: SimulationPart {
         _ leader: SimulatedNode, _ circumstance: String, cutOff: SimulatedNode? = nil
     ) throws(InvariantViolation) {
         let term = leader.process?.replica.local.core.term
-        let committedBefore = checker?.committed.last
+        let committedBefore = simulation.checker?.committed.last
         try simulation.run(for: Self.calmMicroseconds)
         tally.count(.leaderStaysInOffice)
         guard let core = leader.process?.replica.local.core, core.role == .leader, core.term == term else {
@@ -227,7 +227,7 @@ final class Healing: SimulationPart {
             return
         }
         try ensure(
-            .convergesWhenHealed, settings.clientCount == 0 || checker?.committed.last != committedBefore,
+            .convergesWhenHealed, settings.clientCount == 0 || simulation.checker?.committed.last != committedBefore,
             "no client got on for a second while \(circumstance): \(clients.workload.clients)")
     }
 
@@ -297,7 +297,7 @@ final class Healing: SimulationPart {
     // MARK: The last checks
 
     func checkEnd() throws(InvariantViolation) {
-        simulation.statistics.committedCount = checker.map { $0.committed.last - $0.committed.image.base } ?? 0
+        simulation.statistics.committedCount = simulation.checker.map { $0.committed.last - $0.committed.image.base } ?? 0
         for node in nodes where node.isUp && node.cluster != nil {
             let report: StateChecker<InMemorySnapshot>.Report
             do throws(MetadataStoreFailure) {

@@ -124,14 +124,14 @@ final class SimulatedFaults: SimulationPart {
     /// Another disk under the same id, where the others can do without it: what it promised is lost with it.
     private func wipe(_ node: SimulatedNode) throws(InvariantViolation) {
         // Before there is a cluster there is nothing to lose.
-        guard checker == nil || canLose(node) else { return }
+        guard simulation.checker == nil || canLose(node) else { return }
         try simulation.stop(node, losing: .power, reason: "its disk is wiped")
         // A disk that never was a member's is missed by nobody.
-        let wasMember = checker?.reference.state.members.contains { $0.identity == node.identity } ?? false
+        let wasMember = simulation.checker?.reference.state.members.contains { $0.identity == node.identity } ?? false
         node.resetDisk(incarnation: simulation.random.next() | 1)
         node.isWiped = node.isWiped || wasMember
-        checker?.wiped(node.id, wasMember: wasMember)
-        if !wasMember { checker?.bodies.forgot(node.number) }
+        simulation.checker?.wiped(node.id, wasMember: wasMember)
+        if !wasMember { simulation.checker?.bodies.forgot(node.number) }
         try simulation.bodies.checkBodiesExist("the disk of node \(node.number) is wiped")
         simulation.scheduleRestart(node)
     }
@@ -139,7 +139,7 @@ final class SimulatedFaults: SimulationPart {
     /// Whether the cluster is sure to have everything without this node: of each half of every configuration that may be in force a
     /// majority keeps its disks. Otherwise giving up would be legitimate, and a run would prove nothing.
     func canLose(_ node: SimulatedNode) -> Bool {
-        guard let checker else { return false }
+        guard let checker = simulation.checker else { return false }
         guard node.condition == .serves, !node.isWiped else { return false }
         // Were it the only one that knows of the cluster, the others would rightly found another one.
         guard nodes.contains(where: { $0 !== node && $0.cluster != nil && !$0.isWiped }) else { return false }

@@ -15,7 +15,7 @@ class SimulatedFeature: SimulationPart {
     /// Prepares a new machine, before its first start.
     func added(_ node: SimulatedNode) {}
 
-    /// The cluster is founded, and `checker` now exists.
+    /// The cluster is founded, and `Simulation.checker` now exists.
     func historyBegan() {}
 
     /// Prepares the cluster before clients and faults begin. It may let time pass.

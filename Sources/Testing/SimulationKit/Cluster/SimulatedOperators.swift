@@ -26,7 +26,7 @@ final class SimulatedOperators: SimulationPart {
         let place = waiting.removeValue(forKey: token.rawValue)
         if let then = sequels.removeValue(forKey: token.rawValue) { try simulation.resume { try then(outcome) } }
         guard case .verified(let comparison) = outcome, let place else { return }
-        try checker?.compared(comparison, by: nodes[place.node - 1].id)
+        try simulation.checker?.compared(comparison, by: nodes[place.node - 1].id)
         if comparison.rows.allSatisfy({ $0.digest != nil }) { simulation.statistics.comparisonCount += 1 }
     }
 
@@ -87,7 +87,7 @@ final class SimulatedOperators: SimulationPart {
         if configuration.voters.count > 1, let node = newNode() {
             ask(.replace(gone, with: node.id, address: []), leader)
         } else {
-            if configuration.hasVoter(gone) { checker?.bodies.isForced = true }
+            if configuration.hasVoter(gone) { simulation.checker?.bodies.isForced = true }
             ask(.remove(gone, isForced: true), leader)
         }
     }

@@ -25,6 +25,6 @@ extension SimulatedSnapshots {
     /// A snapshot is about to replace the state alone.
     func rebuilding(_ id: SnapshotID, _ node: SimulatedNode) {
         simulation.statistics.rebuildCount += 1
-        if let mark = node.reception?.offer.mark, mark.index == id.index { checker?.installing(mark, on: node.id) }
+        if let mark = node.reception?.offer.mark, mark.index == id.index { simulation.checker?.installing(mark, on: node.id) }
     }
 }

@@ -28,7 +28,7 @@ final class SimulatedUpgrades: SimulatedFeature {
     /// Until the cluster version is raised, a machine that is added may still have the older build.
     private func drawBuild(isFounder: Bool) -> ClusterVersion {
         guard let old = settings.oldVersion, !isHealing else { return .newest }
-        let isOld = isFounder || checker?.reference.version != .newest && random.chance(1, in: 2)
+        let isOld = isFounder || simulation.checker?.reference.version != .newest && random.chance(1, in: 2)
         return isOld ? ClusterVersion(old) : .newest
     }
 
@@ -56,7 +56,7 @@ final class SimulatedUpgrades: SimulatedFeature {
 
     /// The cluster version or the members have changed.
     private func checkBuilds() throws(InvariantViolation) {
-        guard settings.oldVersion != nil, let checker else { return }
+        guard settings.oldVersion != nil, let checker = simulation.checker else { return }
         tally.count(.membersKnowVersion)
         for id in simulation.newestConfiguration?.members ?? [] {
             guard let node = simulation.node(id), node.build < checker.reference.version else { continue }
@@ -68,7 +68,7 @@ final class SimulatedUpgrades: SimulatedFeature {
 
     /// Nil: the cluster is at the newest version, or has a member that cannot say which it knows.
     override func obstacle(leader: SimulatedNode) -> String? {
-        guard let checker, checker.reference.version != .newest,
+        guard let checker = simulation.checker, checker.reference.version != .newest,
             simulation.healthyMembers.count == simulation.newestConfiguration?.members.count
         else { return nil }
         return "all members have the newest build, and the cluster stays at version \(checker.reference.version)"

@@ -13,6 +13,5 @@ class SimulationPart {
     final var nodes: [SimulatedNode] { simulation.nodes }
     final var clients: SimulatedClients { simulation.clients }
     final var isHealing: Bool { simulation.isHealing }
-    final var checker: InvariantChecker? { simulation.checker }
     final var tally: InvariantTally { simulation.tally }
 }

@@ -30,7 +30,7 @@ final class SimulatedControls: SimulatedFeature {
 
     override func begin() { scheduleLifecycleTurn() }
 
-    override func historyBegan() { checker?.controls = oracle }
+    override func historyBegan() { simulation.checker?.controls = oracle }
 
     override func timeAdvanced(to now: UInt64) { oracle.now = now }
 
@@ -54,7 +54,7 @@ final class SimulatedControls: SimulatedFeature {
 
     /// The restoring node searches a linearizable view, for which the reference state stands in.
     func findsLockConflict(with backup: SimulatedBackup, on node: SimulatedNode) throws(InvariantViolation) -> Bool {
-        guard settings.hasControls, let live = checker?.reference.snapshot else { return false }
+        guard settings.hasControls, let live = simulation.checker?.reference.snapshot else { return false }
         let (saved, passed) = (InMemoryStore(checkpoint: backup.checkpoint).makeSnapshot(), time(on: node)?.earliest ?? 0)
         do throws(MetadataReadError) {
             guard try LockConflict.first(replacing: live, with: saved, passed: passed) != nil else { return false }

@@ -23,7 +23,7 @@ final class SimulatedCoordination: SimulatedFeature {
 
     override func started(_ node: SimulatedNode, _ process: NodeProcess) { awaitCharge(node) }
 
-    override func historyBegan() { checker?.coordination = oracle }
+    override func historyBegan() { simulation.checker?.coordination = oracle }
 
     override func timeAdvanced(to now: UInt64) { oracle.now = now }
 

@@ -32,7 +32,9 @@ final class SimulatedParts: SimulatedFeature {
     }
 
     private func drainPartTasks(until deadline: UInt64) throws {
-        while let snapshot = checker?.reference.snapshot, try !MetadataReader(snapshot, tier: .all).partTasks().isEmpty {
+        while let snapshot = simulation.checker?.reference.snapshot,
+            try !MetadataReader(snapshot, tier: .all).partTasks().isEmpty
+        {
             try tally.ensure(.releasedBodiesArrive, now < deadline, "work on parts is never finished")
             if let node = simulation.anyNode() { try tidyParts(on: node) }
             try simulation.run(for: 100_000)

@@ -15,7 +15,9 @@ extension SimulatedSites {
     func hear(_ event: ReplicaEvent, _ node: SimulatedNode, _ process: NodeProcess) {
         guard case .received(let envelope) = event else { return }
         process.hearing?.heard(envelope.from.node, at: node.clockReading(at: now))
-        guard case .raft(let term, .heartbeatResponse) = envelope.message, term == checker?.view(node.id).term else { return }
+        guard case .raft(let term, .heartbeatResponse) = envelope.message, term == simulation.checker?.view(node.id).term else {
+            return
+        }
         process.hearing?.answered(envelope.from.node, at: node.clockReading(at: now))
     }
 
@@ -72,7 +74,7 @@ extension SimulatedSites {
     }
 
     private func checkSpacing(of replacement: Entry, _ plan: Plan) throws(InvariantViolation) {
-        let previous = replacements.last { checker?.committed.image.entry(at: $0.index)?.term == $0.term }
+        let previous = replacements.last { simulation.checker?.committed.image.entry(at: $0.index)?.term == $0.term }
         replacements.append((replacement.index, replacement.term, now))
         guard let previous, hasRightClocks else { return }
         try tally.ensure(
@@ -90,7 +92,7 @@ extension SimulatedSites {
 
     /// A change of members is committed. Each new id gets its machine, which counts as lost until it is told of the id.
     func checkAdmissions() throws(InvariantViolation) {
-        guard settings.layout != nil, let state = checker?.reference.state else { return }
+        guard settings.layout != nil, let state = simulation.checker?.reference.state else { return }
         let members = state.members.filter { state.configuration.members.contains($0.node) }
         for member in members where simulation.node(member.node) == nil {
             let (id, disk) = (member.node, member.identity.incarnation)
@@ -113,7 +115,7 @@ extension SimulatedSites {
     ///
     /// - Parameter since: what was committed when it was asked for.
     func checkSwitch(to site: String, since: LogIndex) throws(InvariantViolation) {
-        guard let checker else { return }
+        guard let checker = simulation.checker else { return }
         let later = checker.committed.configurations.filter { $0.since > since }.map { $0.configuration }
         let reached = ([checker.committed.configuration(at: since)] + later).last { configuration in
             !configuration.isJoint && configuration.voters.allSatisfy { simulation.node($0)?.profile.site == site }

@@ -106,7 +106,7 @@ extension SimulatedOutside {
 
     /// Those of backups, and of restores that can no longer take effect. The cluster has to drop all others itself.
     private var droppableClaims: [String] {
-        guard let reference = checker?.reference else { return [] }
+        guard let reference = simulation.checker?.reference else { return [] }
         let keys = SimulatedOutside.stores.flatMap { oracle[$0].keys }
         return claims.filter { name, restore in
             let (asked, accepted) = ("-\(name).asked", "-\(name).accepted")

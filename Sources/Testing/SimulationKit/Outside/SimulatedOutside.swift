@@ -38,7 +38,7 @@ final class SimulatedOutside: SimulatedFeature {
 
     override func begin() throws(InvariantViolation) { try simulation.resume(outsideTurn) }
 
-    override func historyBegan() { checker?.outside = oracle }
+    override func historyBegan() { simulation.checker?.outside = oracle }
 
     override func conclude() { simulation.statistics.outsideEvents = oracle.events }
 

@@ -27,14 +27,14 @@ private final class SimulatedProof {
 /// A restore looks for its outside bodies while movers and collectors go on, after the stores have lost some of them.
 extension SimulatedRestores {
     /// It stands in for a linearizable view.
-    private var committed: SimulatedReader? { checker.map { MetadataReader($0.reference.snapshot, tier: .all) } }
+    private var committed: SimulatedReader? { simulation.checker.map { MetadataReader($0.reference.snapshot, tier: .all) } }
 
     func prove(_ restore: SimulatedRestore, on node: SimulatedNode) throws {
         let proof = SimulatedProof(restore, on: node)
         guard let state = try proof.saved.outsideState() else { return sendFile(restore.number) }
         let copies = try proof.saved.copies(after: nil, countMax: .max).filter { $0.phase == .live }.map(\.copy)
         // No proof covers a later loss, so there is none while another restore can take effect.
-        if checker?.reference.state.restore.preparation?.restore == restore.attempt.id {
+        if simulation.checker?.reference.state.restore.preparation?.restore == restore.attempt.id {
             for copy in copies where try committed?.bodyReference(copy.body)?.copy != copy && random.chance(1, in: 2) {
                 simulation.outside.oracle.lose(copy)
             }
@@ -105,7 +105,7 @@ extension SimulatedRestores {
         proof.openCount -= 1
         guard proof.openCount == 0 else { return }
         let (restore, store) = (proof.restore, proof.store)
-        guard !proof.hasFailed, checker?.reference.state.restore.preparation?.restore == restore.attempt.id else {
+        guard !proof.hasFailed, simulation.checker?.reference.state.restore.preparation?.restore == restore.attempt.id else {
             return fail(restore.number)
         }
         for id in proof.lost.sorted() {
@@ -128,7 +128,7 @@ extension SimulatedRestores {
             checkpoint: checkpoint, index: restore.backup.index,
             digest: try MetadataStateMachine(loading: store.makeSnapshot()).digest, values: values)
         contents[restore.file.id] = checkpoint
-        checker?.reference.keep(restore.file.id, checkpoint)
+        simulation.checker?.reference.keep(restore.file.id, checkpoint)
         sendFile(restore.number)
     }
 }

@@ -44,7 +44,7 @@ extension SimulatedRestores {
     private func checkFileExists(
         _ replacement: StateReplacement, _ entry: Entry, _ node: SimulatedNode
     ) throws(InvariantViolation) {
-        guard let checker, !checker.bodies.isForced, !node.isWiped,
+        guard let checker = simulation.checker, !checker.bodies.isForced, !node.isWiped,
             let members = simulation.newestConfiguration?.members, members.contains(node.id)
         else { return }
         tally.count(.restoredFilesStay)
@@ -89,7 +89,7 @@ extension SimulatedRestores {
         process.applyQueue.removeFirst()
         simulation.statistics.replacementCount += 1
         if dice == 1 { return try simulation.crash(node, losing: .power, reason: reason) }
-        try checker?.applied(machine.appliedIndex, digest: machine.digest, on: node.id)
+        try simulation.checker?.applied(machine.appliedIndex, digest: machine.digest, on: node.id)
         try simulation.checkFeed(node, process)
         simulation.scheduleApply(node, process)
         process.pipeline.applied(upTo: report.index)

@@ -75,7 +75,9 @@ final class SimulatedRestores: SimulatedFeature {
         guard !isHealing else { return }
         scheduleRestoreTurn()
         let candidates = nodes.filter { $0.isUp && $0.cluster != nil && $0.pausedUntil <= now }
-        guard clients.workload.isSetUp, checker != nil, let node = candidates.randomElement(using: &random) else { return }
+        guard clients.workload.isSetUp, simulation.checker != nil, let node = candidates.randomElement(using: &random) else {
+            return
+        }
         if backups.isEmpty || random.chance(1, in: 3) { return try keepBackup(of: node) }
         // Now and then two at once, of which one is refused.
         let count = open.count
@@ -135,7 +137,7 @@ final class SimulatedRestores: SimulatedFeature {
             number: number, coordinator: node.reference, backup: backup, file: file,
             attempt: RestoreAttempt(RestoreID(high: random.next(), low: number), in: core.configuration))
         contents[file.id] = backup.checkpoint
-        checker?.reference.keep(file.id, backup.checkpoint)
+        simulation.checker?.reference.keep(file.id, backup.checkpoint)
         simulation.noteFault("restore \(number) of the state at \(backup.index) begins at node \(node.number)")
         goOn(number)
     }
@@ -234,7 +236,7 @@ final class SimulatedRestores: SimulatedFeature {
     func completed(_ call: RestoreCall, _ outcome: ProposalOutcome) throws(InvariantViolation) {
         var replaced: RestoreID?
         if case .replace(let replacement) = call.step { replaced = replacement.restore }
-        try checker?.answered(outcome, replacing: replaced, at: now)
+        try simulation.checker?.answered(outcome, replacing: replaced, at: now)
         let number = call.restore.number
         guard !call.isInterference, open[number] != nil else { return }
         open[number]?.attempt.proposed(outcome)

@@ -18,7 +18,7 @@ extension SimulatedSites {
         guard settings.clientCount > 0 else { return }
         clients.resumeClients()
         try wait(.convergesWhenHealed, for: "the buckets") { clients.workload.isSetUp }
-        if settings.hasPromotion { return try PromotionDrill(self, layout).run() }
+        if settings.hasPromotion { return try PromotionDrill(simulation, layout).run() }
         try slowDownDisks(layout.plan)
         (areClocksCorrected, replacements) = (true, [])
         try loseVoter(layout)
@@ -63,7 +63,7 @@ extension SimulatedSites {
             guard let configuration = simulation.newestConfiguration, !configuration.isJoint else { return false }
             return simulation.healthyMembers.count == configuration.members.count && fullMembers.count >= layout.members.count
                 && simulation.healthyMembers.allSatisfy { $0.process?.replica.local.core.configuration == configuration }
-                && Layout.counts(voters.map(\.profile.site)) == checker?.reference.state.topology.plan?.voters
+                && Layout.counts(voters.map(\.profile.site)) == simulation.checker?.reference.state.topology.plan?.voters
         }
     }
 
@@ -74,7 +74,8 @@ extension SimulatedSites {
         var steady = (leaderCount: simulation.statistics.leaderCount, since: now)
         try wait(.slowLeadersMoveOnce, for: "a leader that stays in its preferred site") {
             if simulation.statistics.leaderCount != steady.leaderCount { steady = (simulation.statistics.leaderCount, now) }
-            guard let site = simulation.leader()?.profile.site, let topology = checker?.reference.state.topology else {
+            guard let site = simulation.leader()?.profile.site, let topology = simulation.checker?.reference.state.topology
+            else {
                 return false
             }
             let end = max(topology.slowMark?.until ?? 0, topology.pausedUntil)
@@ -159,9 +160,9 @@ extension SimulatedSites {
         simulation.network.cut(cut)
         try simulation.run(for: layout.plan.reapAfter * 1_600)
         if layout != .twoSites {
-            let before = checker?.committed.last
+            let before = simulation.checker?.committed.last
             try wait(.convergesWhenHealed, for: "a write while site \(lost[0].profile.site) is cut off") {
-                checker?.committed.last != before
+                simulation.checker?.committed.last != before
             }
         }
         try tally.ensure(
@@ -182,7 +183,7 @@ extension SimulatedSites {
 
     func switchSites() throws(InvariantViolation) {
         let site = drawMinoritySite(.standby)[0].profile.site
-        let since = checker?.committed.last ?? .zero
+        let since = simulation.checker?.committed.last ?? .zero
         try insist(on: .switchSite(site), .switchesLoseNothing)
         try checkSwitch(to: site, since: since)
         try wait(.switchesLoseNothing, for: "a leader in site \(site)") { simulation.leader()?.profile.site == site }

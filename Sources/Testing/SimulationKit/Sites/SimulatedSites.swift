@@ -137,7 +137,8 @@ final class SimulatedSites: SimulatedFeature {
             }
         case 9..<13 where layout == .standby && !simulation.operators.hasWaitingCommands:
             guard let leader = simulation.leader(), leader.profile.site != site else { return }
-            simulation.operators.ask(.switchSite(site), leader) { [since = checker?.committed.last ?? .zero] outcome in
+            simulation.operators.ask(.switchSite(site), leader) {
+                [since = simulation.checker?.committed.last ?? .zero] outcome in
                 if outcome == .done { try self.checkSwitch(to: site, since: since) }
             }
         default: break

@@ -100,7 +100,7 @@ final class SimulatedClients: SimulationPart {
         let token = begin(
             Workload.Call(
                 client: client, node: node.reference, action: action, invoked: now,
-                committedAtCall: checker?.committed.last ?? .zero, level: level, number: number, body: held?.body))
+                committedAtCall: simulation.checker?.committed.last ?? .zero, level: level, number: number, body: held?.body))
         simulation.trace.mix(number)
         request(
             .propose(
@@ -109,10 +109,11 @@ final class SimulatedClients: SimulationPart {
     }
 
     private func read(_ action: Action, _ client: Int, _ node: SimulatedNode) {
-        let minimum: LogIndex = workload.random.chance(1, in: 8) ? checker?.clients.acknowledgedIndex ?? .zero : .zero
+        let minimum: LogIndex =
+            workload.random.chance(1, in: 8) ? simulation.checker?.clients.acknowledgedIndex ?? .zero : .zero
         var call = Workload.Call(
             client: client, node: node.reference, action: action, invoked: now,
-            committedAtCall: checker?.committed.last ?? .zero)
+            committedAtCall: simulation.checker?.committed.last ?? .zero)
         let consistency = workload.drawConsistency()
         let deadline = deadline(node)
         let token = begin(call)
@@ -158,7 +159,7 @@ final class SimulatedClients: SimulationPart {
     private func taskCall(_ action: Action, _ node: SimulatedNode) -> Workload.Call {
         Workload.Call(
             client: Self.keeperClient, node: node.reference, action: action, invoked: now,
-            committedAtCall: checker?.committed.last ?? .zero)
+            committedAtCall: simulation.checker?.committed.last ?? .zero)
     }
 
     // MARK: Outcomes
@@ -188,7 +189,7 @@ final class SimulatedClients: SimulationPart {
             return try simulation.restores.completed(call, outcome)
         }
         let call = try take(token)
-        try checker?.answered(call.number, outcome, level: call.level, at: now)
+        try simulation.checker?.answered(call.number, outcome, level: call.level, at: now)
         switch outcome {
         case .committed(_, let result):
             simulation.statistics.acknowledgedCount += 1
@@ -215,7 +216,7 @@ final class SimulatedClients: SimulationPart {
         for token in lost {
             let call = try take(RequestToken(token))
             if !call.action.isRead {
-                try checker?.clients.answer(call.number)
+                try simulation.checker?.clients.answer(call.number)
                 simulation.statistics.unknownCount += 1
                 recordUnknown(call)
             }
@@ -237,7 +238,7 @@ final class SimulatedClients: SimulationPart {
             let local = node.clock.local(at: now)
             boundStart = local > bound * 1000 ? node.clock.virtualTime(at: local - bound * 1000) : 0
         }
-        try checker?.serving(
+        try simulation.checker?.serving(
             request, at: index, from: process.machine.appliedIndex, on: node.id, committedAtCall: call.committedAtCall,
             boundStart: boundStart)
         // Others may see what is past.
@@ -285,7 +286,7 @@ final class SimulatedClients: SimulationPart {
                 "transaction \(call.number) is answered with \(results)")
         case (.putPart, .change(.failure(let error))), (.complete, .change(.failure(let error))):
             // The upload, or its part, was begun after the snapshot file that was restored since.
-            let isRestored = checker.map { $0.reference.replacementCount > 0 } ?? false
+            let isRestored = simulation.checker.map { $0.reference.replacementCount > 0 } ?? false
             try ensure(
                 .acknowledgedWritesStay, isRestored && (error.code == .noSuchUpload || error.code == .invalidPart),
                 "operation \(call.number) is answered with \(outcome)")
