@@ -1,5 +1,5 @@
 import FileAccess
-package import MetadataState
+import MetadataState
 import PromotionCore
 import ReplicaCore
 package import Replication
