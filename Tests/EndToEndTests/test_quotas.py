@@ -156,6 +156,17 @@ def test_a_lost_answer_is_repeated_while_request_records_are_full(node):
         quota(node, "clear", "--account", CANONICAL_IDS["bob"])
 
 
+def test_concurrent_changes_of_different_limits_all_take_effect(node):
+    make_client(node).create_bucket(Bucket="contested")
+    limits = ("max_bytes", "max_objects", "max_metadata_bytes")
+    with concurrent.futures.ThreadPoolExecutor(len(limits)) as pool:
+        for value in range(1000, 1010):
+            calls = [pool.submit(ask, node, "POST", "/quotas", {"bucket": "contested", limit: value}) for limit in limits]
+            assert [call.result()[0] for call in calls] == [200] * 3
+            stored = ask(node, "GET", "/buckets/contested/info")[1]["quota"]
+            assert [stored.get(limit) for limit in limits] == [value] * 3
+
+
 def test_one_limit_changes_without_the_other_and_is_audited(node):
     make_client(node).create_bucket(Bucket="limits")
     for option, text, expected in (

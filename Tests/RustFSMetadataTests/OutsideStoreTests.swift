@@ -84,6 +84,8 @@ struct OutsideStoreTests {
             engine = try await LocalMetadataEngine(configuration(url))
             try await engine.setDefaultPlace(.local)
             try await engine.setPlace(.local, of: "data", movingBodies: true)
+            // Setting the same place again must not end the move.
+            try await engine.setPlace(.local, of: "data")
             while try await engine.getOutsideStatus().isMoving { try await Task.sleep(for: .milliseconds(10)) }
             await engine.close()
 

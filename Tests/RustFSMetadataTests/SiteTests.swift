@@ -68,7 +68,7 @@ final class SiteTests {
                 #expect(await east.replicationStatus().nodes.map(\.isReader) == [false, true])
                 await reader.close()
             }
-            for token in try await east.joinTokens() { try await east.revokeJoinToken(id: token.id) }
+            for token in try await east.joinTokens() { try await east.revokeJoinToken(id: token.id.uppercased()) }
             #expect(await code { try await ReplicatedMetadataEngine(joining) } == .membershipRefused)
             #expect(await east.replicationStatus().nodes.map(\.id) == [1])
         }
