@@ -68,7 +68,7 @@ struct AdministratorTests {
         }
     }
 
-    @Test("A move to the default skips buckets with their own place, which cannot follow it while its store fails")
+    @Test("A move to the default skips buckets with their own place, and a store in use is checked only on request")
     func defaultPlace() async throws {
         try await withAdministrator { administrator, engine in
             try await engine.write(CreateBucket(name: "own", owner: EngineBed.owner, location: ""))
@@ -76,9 +76,12 @@ struct AdministratorTests {
             #expect(try await administrator.setPlace(PlaceCommand(bucket: nil, place: .store("far"), move: true)) == ["own"])
             #expect(try await movingBuckets(administrator) == ["bucket"])
             far.failure = OutsideStoreError(.failed, "refused")
-            let error = await refusal { try await administrator.setPlace(PlaceCommand(bucket: "own", place: nil)) }
+            let follow = PlaceCommand(bucket: "own", place: nil)
+            let error = await refusal { try await administrator.setPlace(follow, rechecks: true) }
             if case .storeFailedCheck("far", _)? = error {} else { Issue.record("\(String(describing: error))") }
             #expect(try await administrator.ownPlace(of: "own") == .local)
+            try await administrator.setPlace(follow)
+            #expect(try await administrator.ownPlace(of: "own") == nil)
         }
     }
 

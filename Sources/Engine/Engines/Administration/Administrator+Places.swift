@@ -45,19 +45,18 @@ extension Administrator {
 
     /// Sets a place, once its store has passed the check. Setting the same place again leaves a running move alone.
     ///
-    /// - Parameter rechecks: whether to check the store even if the command changes nothing.
+    /// - Parameter rechecks: whether to check the store even if the cluster has used it before.
     /// - Returns: the buckets that a move to the default has skipped, because they have a place of their own.
     @discardableResult
     package func setPlace(_ command: PlaceCommand, rechecks: Bool = false) async throws(AdministrationError) -> [String] {
         // A mistyped bucket is reported before the check, which takes seconds.
         let before = try await read { reader throws(MetadataReadError) in try CurrentPlace(of: command.bucket, in: reader) }
-        let isUnchanged = before.chosen == command.place && !command.move
-        if isUnchanged, !before.queueing.isEmpty { return [] }
+        if before.chosen == command.place, !command.move, !before.queueing.isEmpty { return [] }
         let target = command.place ?? before.byDefault
         guard command.source != target else { throw .moveToSamePlace }
         // Moves to a store can be redirected even if this node's configuration lacks it.
         if let name = command.source?.store, !isRegistered(name) { try requireConfigured(name) }
-        if let name = target.store, rechecks || !isUnchanged,
+        if let name = target.store, rechecks || !isRegistered(name),
             let failure = try await check(store: name).findings.first(where: { $0.outcome == .failed })
         {
             throw .storeFailedCheck(name, failure)

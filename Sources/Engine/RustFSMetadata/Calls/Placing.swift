@@ -42,10 +42,10 @@ public struct OutsideStatus: Sendable, Hashable {
 }
 
 extension MetadataEngine {
-    /// Sets where a bucket's new large bodies go. A store must pass ``checkStore(_:)`` first, which can take seconds.
+    /// Sets where a bucket's new large bodies go. A store must pass ``checkStore(_:)`` when it is first used.
     ///
-    /// Setting the place that the bucket already has skips that check and leaves a running move alone, unless `movingBodies`
-    /// starts a new one. So a program can set its places at every start.
+    /// Setting the place that the bucket already has leaves a running move alone, unless `movingBodies` starts a new one.
+    /// So a program can set its places at every start.
     ///
     /// - Parameters:
     ///   - place: The place, or `nil` to follow the default.
