@@ -113,6 +113,25 @@ final class WorkerRunnerTests: Sendable {
         await runner.stop()
     }
 
+    @Test("A long retry that makes progress is stuck only once it has failed too")
+    func longRetry() async throws {
+        let runner = start(
+            Worker("w", schedule) { context in
+                for _ in 0..<3 {
+                    try await context.clock.sleep(for: .seconds(600))
+                    context.advance()
+                }
+                throw EngineError(.timeout)
+            })
+        #expect(try await pass(6) == [600, 600, 600, 1, 600, 600])
+        #expect(runner.statuses[0].state == .failing)
+        for _ in 0..<3 {
+            try await pass(1)
+            #expect(runner.statuses[0].state == .stuck)
+        }
+        await runner.stop()
+    }
+
     @Test("The leader's work stands by elsewhere, where its failures no longer count")
     func leadership() async throws {
         let runner = start(

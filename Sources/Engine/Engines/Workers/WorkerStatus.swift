@@ -61,7 +61,11 @@ struct WorkerRecord {
     }
 
     func status(name: String, unit: String?, patience: Duration, at now: ContinuousClock.Instant) -> WorkerStatus {
-        let isStuck = now - min(aliveAt ?? now, streak?.since ?? now) >= patience
+        // A retry can take hours, which count as failing only if it fails too.
+        let isRetrying = aliveAt != nil && !hasStepFailed
+        let failingUntil = isRetrying ? lastError?.time ?? now : now
+        let failingTime = streak?.since.duration(to: failingUntil) ?? .zero
+        let isStuck = max(failingTime, aliveAt?.duration(to: now) ?? .zero) >= patience
         return WorkerStatus(
             name: name, state: isStuck ? .stuck : streak != nil ? .failing : activity, unit: unit, doneCount: doneCount,
             passRatio: passRatio, failureCount: failureCount, sinceSuccess: succeededAt.map { now - $0 },
