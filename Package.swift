@@ -311,7 +311,8 @@ let package = Package(
         tests(
             "Tests/ReplicationTests",
             [
-                "Backup", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "FileAccessTestKit",
+                "Backup", "BodyCore", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess",
+                "FileAccessTestKit",
                 "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "PromotionCore", "Raft", "RaftStorage",
                 "ReplicaCore", "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
             ]),

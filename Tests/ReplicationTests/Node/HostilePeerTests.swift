@@ -1,3 +1,4 @@
+import BodyCore
 import BodyIdentity
 import BodyReplication
 import Engines
