@@ -1,6 +1,6 @@
-import Raft
+package import Raft
 
 /// In the place of the module's own file, which needs the state machine.
 extension Configuration {
-    func isQuorum(holders: [NodeID]) -> Bool { quorum.vote { holders.contains($0) } == .won }
+    package func isQuorum(holders: [NodeID]) -> Bool { quorum.vote { holders.contains($0) } == .won }
 }
