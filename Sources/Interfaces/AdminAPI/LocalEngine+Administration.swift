@@ -46,7 +46,7 @@ extension LocalEngine {
         if row.bodies == .damaged {
             // If the store is damaged too, it may be unable to name them.
             let objects = try? await integrity.damagedObjects(countMax: LostObjectDocument.pageCountMax)
-            document.damagedObjects = objects?.map { LostObjectDocument($0) }
+            document.damagedObjects = objects?.map { LostObjectDocument(dating: $0) }
         }
         return document
     }

@@ -84,7 +84,7 @@ package struct LostObjectDocument: Codable, Sendable, Equatable {
     package var versionId: String?
     package var uploadId: String?
     package var partNumber: UInt16?
-    /// When it was written. Only reports of promotions have it.
+    /// When it was written. Only reports of promotions and verifications have it.
     package var modified: String?
     /// True if a restore has kept it, and only its encryption key is missing.
     package var keyMissing: Bool?

@@ -113,7 +113,7 @@ extension PromotionDocument {
 }
 
 extension LostObjectDocument {
-    fileprivate init(dating lost: LostObject) {
+    init(dating lost: LostObject) {
         self.init(lost)
         modified = ISODate.text(milliseconds: lost.modifiedMilliseconds)
     }
