@@ -7,7 +7,7 @@ import pytest
 from support.admin import rustfs_admin, valid
 from support.bodies import flip_block
 from support.clients import make_client
-from support.server import wait_for
+from support.server import wait_for, write_configuration
 from test_integrity import lose_bucket_record
 
 
@@ -61,3 +61,10 @@ def test_a_lost_record_is_reported_and_the_node_keeps_serving(stopped):
     assert run.code == 1 and run.document["nodes"][0]["records"] == "damaged", run
     assert server.admin("/health/ready")[0] == 200
     assert server.body_files() == files
+
+
+def test_records_that_may_come_from_the_cache_are_not_called_intact(stopped, tmp_path):
+    stopped.configuration = write_configuration(tmp_path / "full.yaml", f"storage: {{reserved_bytes: {1 << 40}}}\n")
+    run = metadata(stopped.start(), "verify", "--deep", "--output", "json")
+    node = run.document["nodes"][0]
+    assert (run.code, node["records"], node["bodies"]) == (2, "unknown", "sound"), run

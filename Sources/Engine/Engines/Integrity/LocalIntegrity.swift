@@ -169,6 +169,9 @@ package final class LocalIntegrity: Sendable {
         let hasRoom = ((try? fileSystem.availableByteCount(at: path)) ?? .max) >= configuration.reservedByteCount
         let outcome = hasRoom ? check.run(on: { store }, in: path, fileSystem, isWanted: isWanted) : check.read(store, isWanted)
         if case .failed = outcome { return isWanted() ? outcome : nil }
+        if outcome == .sound, !hasRoom, !isPaced {
+            return .failed("the disk is too full for a checkpoint, and the store's cache may hide damage: free some space")
+        }
         if case .damaged(let finding) = outcome {
             let consequence = "there is no other copy, so this node keeps serving: restore a backup"
             configuration.logger.critical(
