@@ -140,3 +140,21 @@ def test_lifecycle_lock_and_encryption_wait_for_the_last_member(own_cluster):
     for call in calls:
         call()
     cluster.wait_until_equal()
+
+
+def test_quotas_and_places_change_before_the_cluster_knows_amendments(workspace):
+    cluster = Cluster(workspace / "no-amendments")
+    cluster.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "13"}
+    try:
+        cluster.start()
+        node = cluster.nodes[0]
+        wait_until(lambda: node.status()["version"] == 13, 60, node.log)
+        make_client(node).create_bucket(Bucket=BUCKET)
+        for limit in ("--bytes", "--objects"):
+            run = rustfs_admin("quota", "set", "--bucket", BUCKET, limit, "5", "--output", "json", node=node)
+            assert run.code == 0, run
+        assert (run.document["max_bytes"], run.document["max_objects"]) == (5, 5)
+        run = rustfs_admin("bucket", "place", "--bucket", BUCKET, "--in", "local", "--output", "json", node=node)
+        assert run.code == 0 and run.document["place"] == "local", run
+    finally:
+        cluster.close()
