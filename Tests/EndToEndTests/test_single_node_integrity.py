@@ -51,6 +51,13 @@ def test_damaged_bodies_are_reported_until_they_are_replaced(stopped):
     assert status(server)["bodies"]["missing"] == 0
 
 
+def test_the_log_names_a_file_that_cannot_be_opened(stopped):
+    emptied = stopped.body_files()[0]
+    emptied.write_bytes(b"")
+    server = stopped.start()
+    wait_for(lambda: f"/{emptied.name}" in server.log_tail(), 60, "the scrub logs the error, with the file's path")
+
+
 def test_a_lost_record_is_reported_and_the_node_keeps_serving(stopped):
     files = stopped.body_files()
     lose_bucket_record(stopped, "kept")

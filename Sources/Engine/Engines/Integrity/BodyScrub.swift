@@ -104,10 +104,13 @@ package final class BodyScrub: Sendable {
 
     /// Reads all of a body. A task that is cancelled gets the finding so far.
     ///
-    /// - Parameter repair: is given each damaged block, and returns whether it has dealt with it.
+    /// - Parameters:
+    ///   - repair: is given each damaged block, and returns whether it has dealt with it.
+    ///   - unreadable: is told why a file that exists cannot be read, unless a damaged block is the reason.
     /// - Throws: an error that says nothing about the body, such as `.tooManyOpenFiles`.
     package func verify(
-        _ body: StoredBody, _ limiter: ByteRateLimiter, repair: (_ block: UInt64, ObjectDataStoreError) async -> Bool
+        _ body: StoredBody, _ limiter: ByteRateLimiter, repair: (_ block: UInt64, ObjectDataStoreError) async -> Bool,
+        unreadable: (ObjectDataStoreError) -> Void = { _ in }
     ) async throws(ObjectDataStoreError) -> Finding {
         do throws(ObjectDataStoreError) {
             let reader = try await files.openReader(body)
@@ -130,7 +133,9 @@ package final class BodyScrub: Sendable {
         } catch {
             switch error {
             case .missing: return .missing
-            case .damaged, .failed: return .damaged
+            case .damaged, .failed:
+                unreadable(error)
+                return .damaged
             case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: throw error
             }
         }

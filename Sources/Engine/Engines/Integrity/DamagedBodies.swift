@@ -38,6 +38,8 @@ final class DamagedBodies: ScrubTarget, BodyFallback {
         let finding = try await scrubber.verify(body, limiter) { _, error in
             cause = "\(error)"
             return false
+        } unreadable: { error in
+            cause = "\(error)"
         }
         try Task.checkCancellation()
         guard finding == .sound else { return try await add(body, cause ?? "its file is \(finding)") }
