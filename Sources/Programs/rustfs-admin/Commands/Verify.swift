@@ -4,7 +4,7 @@ import NIOHTTP1
 
 struct Verify: AdminCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Compare the states of all members at the same log index.",
+        abstract: "Compare the states of all members at the same log index, or check a single node for damage.",
         discussion: "The exit code is 1 if the states differ or data is damaged, and 2 if a member did not respond.")
 
     @Flag(
