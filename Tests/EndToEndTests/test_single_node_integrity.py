@@ -3,7 +3,6 @@
 import json
 
 import pytest
-
 from support.admin import rustfs_admin, valid
 from support.bodies import flip_block
 from support.clients import make_client
