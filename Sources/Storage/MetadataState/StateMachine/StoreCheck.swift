@@ -1,5 +1,3 @@
-package import KeyValueStore
-
 /// One reading of the whole store, which computes the digest anew and compares the records with each other.
 package struct StoreCheck: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
@@ -29,22 +27,5 @@ package struct StoreCheck: Hashable, Sendable {
         guard isPaced, recordCount > Self.liveRecordCountMax else { return live() }
         let outcome = checkpoint()
         return if case .failed = outcome { live() } else { outcome }
-    }
-}
-
-extension StoreCheck.Outcome {
-    /// - Parameter pause: see `StateChecker.check`.
-    package init(checking reader: some KeyValueReader, pause: @escaping () -> Bool = { true }) {
-        do throws(MetadataStoreFailure) {
-            let report = try StateChecker.check(reader, pause: pause)
-            let more = report.problemCount > 1 ? " (and \(report.problemCount - 1) more)" : ""
-            self = report.problems.first.map { .damaged(Self.withoutKey($0) + more) } ?? .sound
-        } catch { self = error.isDamage ? .damaged(error.description) : .failed(error.description) }
-    }
-
-    /// A problem reads `FAMILY KEY: TEXT`. The key is a user's data, and the finding goes to the log and the public status.
-    private static func withoutKey(_ problem: String) -> String {
-        guard let colon = problem.firstIndex(of: ":") else { return problem }
-        return String(problem[..<colon].prefix { $0 != " " } + problem[colon...])
     }
 }
