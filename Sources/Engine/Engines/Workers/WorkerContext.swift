@@ -83,6 +83,7 @@ package final class WorkerContext: Sendable {
                 var periodCount = 1
                 if let elections, await Self.receive(from: elections.stream) {
                     standBy()
+                    if isInCharge() { record.withLock { $0.activity = .idle } }
                     // Each worker keeps its own rhythm, so that they do not all start in the moment of an election.
                     periodCount += Int(start.duration(to: clock.now) / max(schedule.period, .milliseconds(1)))
                 }
