@@ -1,6 +1,7 @@
 """A single node finds damage by itself, reports it, and leaves the files alone."""
 
 import json
+import subprocess
 
 import pytest
 from support.admin import rustfs_admin, valid
@@ -67,6 +68,17 @@ def test_a_lost_record_is_reported_and_the_node_keeps_serving(stopped):
     assert run.code == 1 and run.document["nodes"][0]["records"] == "damaged", run
     assert server.admin("/health/ready")[0] == 200
     assert server.body_files() == files
+
+
+def test_a_lost_reference_does_not_cost_the_body(stopped):
+    files = stopped.body_files()
+    ldb = ["ldb", f"--db={stopped.data}/metadata/kv", "--try_load_options=false", "--column_family=bodies", "--hex"]
+    key = subprocess.check_output([*ldb, "scan"], text=True).split()[0]
+    subprocess.check_output([*ldb, "delete", key])
+    server = stopped.start()
+    wait_for(lambda: "swept bodies" in (log := server.log_tail()) or "sweep of bodies" in log, 60, "the sweep ends")
+    assert server.body_files() == files
+    assert make_client(server).get_object(Bucket="kept", Key="rotten")["Body"].read() == bytes(300_000)
 
 
 def test_records_that_may_come_from_the_cache_are_not_called_intact(stopped, tmp_path):

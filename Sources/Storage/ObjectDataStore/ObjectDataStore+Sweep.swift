@@ -41,10 +41,13 @@ extension ObjectDataStore {
     /// One directory or one batch is a job of its own on the pool, so that requests are served in between.
     /// - Parameter isReferenced: asked on the pool with at most `sweepBatchCount` ids; answers for each, in order.
     /// - Parameter hasMoved: whether an orphan's body is in an outside store. Any number of those is plausible.
-    /// - Throws: what `isReferenced` throws (no body is deleted then), `.failed`, `.closed`.
+    /// - Parameter verify: runs on the pool if there are orphans, and throws unless the references can be trusted. It must end
+    ///   soon after `isWanted` returns false.
+    /// - Throws: what `isReferenced` or `verify` throws (no body is deleted then), `.failed`, `.closed`.
     package func sweep(
         isReferenced: @escaping @Sendable ([BodyID]) throws -> [Bool],
-        hasMoved: @escaping @Sendable (BodyID) -> Bool = { _ in false }
+        hasMoved: @escaping @Sendable (BodyID) -> Bool = { _ in false },
+        verify: @escaping @Sendable (_ isWanted: @escaping () -> Bool) throws -> Void = { _ in }
     ) async throws -> SweepReport {
         var report = try await sweepTemporaryFiles()
         var candidates: [BodyID] = []
@@ -63,6 +66,13 @@ extension ObjectDataStore {
         }
         if !candidates.isEmpty { report.held += try await orphans(among: candidates, isReferenced) }
         report.examinedCount += report.bodyCount
+        if !report.held.isEmpty {
+            let verdict: Result<Void, any Error> = try await perform { [self] () throws(ObjectDataStoreError) in
+                Result { try verify { self.isOpen } }
+            }
+            guard isOpen else { throw ObjectDataStoreError.closed }
+            try verdict.get()
+        }
         // A hold means that the metadata is in doubt, including what it says about moves.
         if !report.held.isEmpty, try await !isHolding() {
             report.movedCount = try await perform { [held = report.held] () throws(ObjectDataStoreError) in

@@ -22,6 +22,7 @@ package final class ObjectDataStore: Sendable {
     private let nextSequence = Atomic<UInt64>(0)
     private let nextWriter = Atomic<UInt64>(0)
     private let isClosed = Atomic<Bool>(false)
+    var isOpen: Bool { !isClosed.load(ordering: .relaxed) }
     /// Directories whose own names are known to be durable.
     private let durableDirectories = Mutex<Set<Directory>>([])
     private let publications = Publications()
@@ -127,7 +128,7 @@ package final class ObjectDataStore: Sendable {
     func perform<Value: Sendable>(
         _ work: @escaping @Sendable () throws(ObjectDataStoreError) -> Value
     ) async throws(ObjectDataStoreError) -> Value {
-        guard !isClosed.load(ordering: .relaxed) else { throw .closed }
+        guard isOpen else { throw .closed }
         return try await attempt(work).get()
     }
 

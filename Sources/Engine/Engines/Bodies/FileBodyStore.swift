@@ -86,6 +86,13 @@ final class FileBodyStore: BodyStore {
                 try ids.map { try MetadataReader(snapshot, tier: .all).bodyReference($0)?.isLocal == true }
             } hasMoved: { id in
                 (try? MetadataReader(snapshot, tier: .all).bodyReference(id)) != nil
+            } verify: { isWanted in
+                // A store that has lost a reference makes the only copy of an object look like an orphan.
+                switch StoreCheck.Outcome(checking: snapshot, pause: isWanted) {
+                case .sound: break
+                case .damaged(let reason), .failed(let reason):
+                    throw EngineError(.ioError, "no body was deleted, because the store did not pass its check: \(reason)")
+                }
             }
         }
         return Task {
