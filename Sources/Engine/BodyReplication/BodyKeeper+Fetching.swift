@@ -100,6 +100,7 @@ extension BodyKeeper {
             return !lacksSpace
         }
         guard let failure else { return true }
+        WorkerContext.current?.fail("\(failure)")
         if isNew {
             logger.warning("this node is missing bodies and has no space for them", metadata: ["error": "\(failure)"])
         }

@@ -57,7 +57,10 @@ extension BodyKeeper {
                 return .references(bodies, index)
             case .listOrphans(let isFirst): return try await listOrphans(isFirst: isFirst, &passes)
             case .abandon(let ids):
-                guard await commit(.abandonBodies(ids), []) else { return .failed }
+                guard await commit(.abandonBodies(ids), []) else {
+                    WorkerContext.current?.fail("the deletion of orphaned bodies could not be committed")
+                    return .failed
+                }
                 counts.withLock { $0.abandonedBodies += UInt64(ids.count) }
                 logger.info("deleting the bodies of uploads that never completed", metadata: ["count": "\(ids.count)"])
             case .fetch(let bodies): return await fetch(bodies)
