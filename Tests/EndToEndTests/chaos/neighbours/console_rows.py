@@ -25,7 +25,9 @@ add("console:POST api/share", lambda t: t.console("POST", "api/share", {"target"
 add("console:GET api/content", lambda t: t.console("GET", f"api/content?/{t.bucket}/{urllib.parse.quote(stock.key(0))}"))
 add("console:GET api/buckets", lambda t: stock.with_buckets(t.stock).console("GET", "api/buckets"))
 # Only the root account can grant these, so a tenant gets as far as the refusal.
-for route in ("GET api/lifecycle", "GET api/stores", "GET api/tenants", "GET api/overview", "GET api/audit", "ANY api/admin"):
+for route in (
+    "GET api/lifecycle", "GET api/stores", "GET api/tenants", "GET api/workers", "GET api/overview", "GET api/audit", "ANY api/admin",
+):
     add(f"console:{route}", lambda t, page: stock.user(t).console("GET", page, refusal=403), page=route.split()[1])
 
 
