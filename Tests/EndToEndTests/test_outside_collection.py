@@ -70,6 +70,32 @@ def test_the_collector_waits_for_a_member_that_is_down(start, outside):
     assert list(outside.segments()) == kept
 
 
+def test_a_promoted_site_that_was_removed_before_anyone_heard_of_it_keeps_its_bodies(own_sites, outside):
+    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+    cluster = own_sites({"east": 1}, standby={"west": 1}, extra=extra, storage={"cache_bytes": 0}).start()
+    old, new = cluster.nodes
+    assert request(old, "PUT", "/far").status == 200
+    place(old, "far", "far")
+    shared = write(old, outside, "shared")
+    wait_until(lambda: request(new, "HEAD", "/far/shared").status == 200, 60, new.log)
+    old.stop()
+    with outside.proxy.fault("denied", "PUT"):
+        promote_when_possible(new, "2")
+        new.stop()
+
+    cluster.wait_until_ready(nodes=[old.start()])
+    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    later = write(old, outside, "later")
+    for key in ("shared", "later"):
+        assert request(old, "DELETE", f"/far/{key}").status == 204
+    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
+    assert set(shared) <= set(outside.segments())
+    wait_for_problem(old, "the claim abandoned-", "collector_waiting")
+
+    cluster.wait_until_ready(nodes=[new.start()])
+    assert request(new, "GET", "/far/shared").status == 200
+
+
 def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(own_sites, outside):
     extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
     cluster = own_sites({"east": 1}, standby={"west": 1}, extra=extra, storage={"cache_bytes": 0}).start()
@@ -90,14 +116,14 @@ def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(
     succeeds(reinstate(old, second))
     cluster.wait_until_ready(nodes=[old.start()])
     wait_until(lambda: (old.status() or {}).get("epoch"), 60, old.status)
+    name = "abandoned-" + ask(old, "GET", "/claims")[1]["lineage"]
+    assert name in cluster.run("store", "claims", node=old)
     cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
     later = write(old, outside, "later")
     for key in ("live", "later"):
         assert request(old, "DELETE", f"/far/{key}").status == 204
     wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
     assert set(shared) <= set(outside.segments())
-    name = "abandoned-" + ask(old, "GET", "/claims")[1]["lineage"]
-    assert name in cluster.run("store", "claims", node=old)
 
     old.stop()
     succeeds(reinstate(new, first))

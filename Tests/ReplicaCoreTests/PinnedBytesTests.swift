@@ -69,9 +69,10 @@ struct PinnedBytesTests {
             (.amendPlan(from: nil, to: plan.value), "14/1 0/1 1/1 \(plan.fields)"),
             (.abandon(ClusterID(5)), "15/1 5"),
             (.raiseEpoch(epoch), "16/1 1 2 3"),
+            (.claimForRemoved, "17/1"),
         ]
         for (change, fields) in changes { try expect(command: .changeTopology(change), "7/1 \(fields)") }
-        let update = [UInt8](fields: "7 16/2 " + changes.map { $0.1 }.joined(separator: " "))
+        let update = [UInt8](fields: "7 17/2 " + changes.map { $0.1 }.joined(separator: " "))
         let entry = Command.topology(TopologyUpdate(changes.map { $0.0 }, at: 7)).encoded()
         #expect(Array(entry.suffix(update.count)) == update)
     }

@@ -15,6 +15,7 @@ struct OwedClaimTests {
         for copy in [live, later] { old.release(copy) }
         #expect(try old.collect().heldCount == 2)
         #expect(old.segmentCounts(early, live, later) == [2, 2, 0])
+        #expect(try old.collect().waiting?.contains(old.abandonedName) == true)
 
         // The horizon has passed the loser's state, so its own claim needs the range as a voucher.
         #expect(try loser.collect().problem == nil)

@@ -515,6 +515,7 @@ package struct ReplicatedStateMachine {
     ) {
         var next = topology
         if let update {
+            if update.changes.contains(.claimForRemoved) { metadata.claimForAbandoned(effects: &report.effects) }
             let current = configuration.members
             next.apply(update, members: cluster?.members.filter { current.hasSorted($0.node) } ?? [])
             if next.epoch != topology.epoch { metadata.liftRevisions(to: next.epoch.revision, at: update.time) }

@@ -180,10 +180,12 @@ struct Membership: Sendable {
 
     /// - Parameter members: new ones, and new addresses.
     private func propose(
-        _ steps: [MembershipStep], members: [Member] = [], _ operation: MembershipOperation, _ local: inout LocalNode,
-        _ next: (LogIndex) -> MembershipOperation.Step
+        _ steps: [MembershipStep], members: [Member] = [], claims: Bool = false, _ operation: MembershipOperation,
+        _ local: inout LocalNode, _ next: (LogIndex) -> MembershipOperation.Step
     ) -> Move {
-        let change = ConfigurationChange(steps, context: MemberContext(members).encoded())
+        // A claim has no date, so a removal need not wait for the members' clocks.
+        let update = claims ? TopologyUpdate([.claimForRemoved], at: 0) : nil
+        let change = ConfigurationChange(steps, context: MemberContext(members, update: update).encoded())
         do throws(ChangeRefusal) {
             return .enter(next(try local.core.proposeChange(change, isForced: operation.isForced).index))
         } catch { return move(after: error, operation) }
@@ -202,8 +204,9 @@ struct Membership: Sendable {
     private mutating func catchUp(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
         switch operation.goal {
         case .remove(let node):
+            let claims = local.needsClaim(toRemove: node)
             return awaitVoters(without: node, operation, local) ?? awaitBodies(without: node, operation, local)
-                ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
+                ?? propose([MembershipStep(.remove, node)], claims: claims, operation, &local) { .changing($0) }
         case .changeAddress(let member):
             return propose([MembershipStep(.update, member.node)], members: [member], operation, &local) { .changing($0) }
         case .voters(let voters): return awaitSpares(among: voters, operation, &local) ?? setVoters(voters, operation, &local)
@@ -211,8 +214,9 @@ struct Membership: Sendable {
             return awaitLearner(node, operation, &local)
                 ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
         case .replace(let old, let new):
-            return awaitLearner(new, operation, &local)
-                ?? propose([MembershipStep(.addVoter, new), MembershipStep(.remove, old)], operation, &local) { .changing($0) }
+            let steps = [MembershipStep(.addVoter, new), MembershipStep(.remove, old)]
+            let claims = local.needsClaim(toRemove: old, replacement: new)
+            return awaitLearner(new, operation, &local) ?? propose(steps, claims: claims, operation, &local) { .changing($0) }
         }
     }
 

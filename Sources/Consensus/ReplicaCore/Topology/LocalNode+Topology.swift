@@ -52,6 +52,16 @@ extension LocalNode {
         }
     }
 
+    /// Whether a member may have been promoted without our hearing of it, because its whole site is silent. It may not reach the
+    /// outside stores either, and then only its membership keeps the collector from the copies that it needs.
+    ///
+    /// - Parameter replacement: may be new to the site, so its answers say nothing about the old nodes.
+    func needsClaim(toRemove node: NodeID, replacement: NodeID? = nil) -> Bool {
+        guard version >= .epochs, !topology.isReader(node) else { return false }
+        let site = topology.profile(of: node).site
+        return !fullMembers.contains { $0 != replacement && topology.profile(of: $0).site == site && isHeard($0) }
+    }
+
     // MARK: Proposing
 
     /// On the leader: no entry that would change the topology or the members is waiting to be applied. So what is checked now

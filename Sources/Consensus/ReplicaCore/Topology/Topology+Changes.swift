@@ -55,6 +55,7 @@ extension Topology {
             abandoned = Array((abandoned.filter { $0 != cluster } + [cluster]).suffix(Self.predecessorCountMax))
         case .raiseEpoch(let epoch): raise(to: epoch, members: members)
         case .chooseVoters: (areVotersChosen, pendingVoters) = (true, [])
+        case .claimForRemoved: break
         }
     }
 

@@ -132,6 +132,7 @@ extension BytesReader {
         case .chooseVoters: return .chooseVoters
         case .abandon: return try .abandon(ClusterID(readUInt64()))
         case .raiseEpoch: return try .raiseEpoch(readEpoch())
+        case .claimForRemoved: return .claimForRemoved
         }
     }
 

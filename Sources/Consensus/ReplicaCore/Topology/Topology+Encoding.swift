@@ -21,6 +21,7 @@ package enum TopologyChangeCode: UInt8, Sendable, CaseIterable {
     case amendPlan = 14
     case abandon = 15
     case raiseEpoch = 16
+    case claimForRemoved = 17
 }
 
 extension Topology {
@@ -149,6 +150,7 @@ extension [UInt8] {
             append(contentsOf: hash)
             appendFlag(isAssigned)
         case .chooseVoters: appendCode(Code.chooseVoters)
+        case .claimForRemoved: appendCode(Code.claimForRemoved)
         case .abandon(let cluster): appendCode(Code.abandon, cluster.rawValue)
         case .raiseEpoch(let epoch):
             appendCode(Code.raiseEpoch)

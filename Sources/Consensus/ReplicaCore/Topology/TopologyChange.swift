@@ -29,6 +29,8 @@ package enum TopologyChange: Hashable, Sendable {
     case record(Decision)
     case admit(NodeID, MemberProfile, tokenHash: [UInt8], isAssigned: Bool)
     case chooseVoters
+    /// Keeps the outside copies that a member may need after its removal. The topology itself does not change.
+    case claimForRemoved
 
     /// Why no cluster would take this change from an operator.
     package var defect: String? {
@@ -66,7 +68,8 @@ package enum TopologyChange: Hashable, Sendable {
         case .drain(let node, _), .undrain(let node): return node.rawValue > 0 ? nil : "a node's id cannot be 0"
         case .raiseEpoch(let epoch): return epoch.isValid ? nil : "the epoch is malformed"
         case .resume, .abandon: return nil
-        case .setProfile, .markSlow, .record, .admit, .chooseVoters: return "only the leader itself makes this change"
+        case .setProfile, .markSlow, .record, .admit, .chooseVoters, .claimForRemoved:
+            return "only the leader itself makes this change"
         }
     }
 }

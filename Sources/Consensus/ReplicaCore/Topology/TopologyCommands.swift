@@ -112,7 +112,8 @@ struct TopologyCommands: Sendable {
                 throw .because(.conflict, "node \(node) is a voter, so it must be removed or replaced instead")
             }
             guard local.core.configuration.learners.hasSorted(node) else { throw .notMember(node) }
-            return Draft(steps: [MembershipStep(.remove, node)])
+            return Draft(
+                changes: local.needsClaim(toRemove: node) ? [.claimForRemoved] : [], steps: [MembershipStep(.remove, node)])
         default: preconditionFailure("a command that takes more than one entry")
         }
     }

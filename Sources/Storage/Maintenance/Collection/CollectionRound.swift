@@ -209,10 +209,16 @@ package struct CollectionRound: Sendable {
             let page = try state.releasedCopies(in: store, after: last, countMax: StoreSteps.pageCount)
                 .filter { $0.release <= progress.horizon }
             var (next, due) = (progress, [CopyRecord]())
+            let ranges = progress.claims.filter { $0.firstIndex < $0.index }
             for record in page {
                 if isHeld(record, progress) {
                     next.report.heldCount += 1
                     next.report.heldBytes &+= record.length
+                    // Nobody asked for a claim on a range, so the operator may not know of it.
+                    if next.report.waiting == nil, let claim = ranges.first(where: { $0.holds(record) }) {
+                        next.report.waiting =
+                            "the claim \(claim.name) holds copies for a removed site or an abandoned cluster (docs/operations/lost-bodies.md)"
+                    }
                 } else {
                     due.append(record)
                 }
