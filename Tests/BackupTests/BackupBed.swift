@@ -161,10 +161,10 @@ extension ObjectEngine {
                 owner: BackupBed.owner))
     }
 
-    func storeBody(_ byteCount: Int, seed: Int) async throws -> StoredBody {
+    func storeBody(_ byteCount: Int, seed: Int) async throws -> BodyReceipt {
         let writer = try await makeBodyWriter(for: NewBody(bucket: BackupBed.bucket.name))
         try await writer.write(ByteBuffer(bytes: pattern(byteCount, seed: seed)))
-        return try await writer.finish().body
+        return try await writer.finish()
     }
 
     func content(of key: String) async throws -> [UInt8] {

@@ -152,7 +152,7 @@ struct ExporterTests {
         let path = bed.path("missing.snap")
         try await bed.withLocal("source") { engine in
             try await engine.fill(bodyByteCount: 300)
-            let body = try await engine.storeBody(200_000, seed: 2)
+            let body = try await engine.storeBody(200_000, seed: 2).body
             try await engine.put("lost", .stored(body))
             try engine.loseFiles(of: [body.id])
             let error = await failure { () throws(BackupError) in

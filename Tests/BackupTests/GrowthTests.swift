@@ -55,11 +55,13 @@ struct GrowthTests {
         let bed = try BackupBed()
         try await bed.withReplicated("source") { engine in
             try await retry { try await engine.makeBucket() }
+            // A new cluster serves before it has raised its version, but refuses restores until then.
+            while engine.node.clusterVersion < .newest { try await Task.sleep(for: .milliseconds(10)) }
             var ids: [BodyID] = []
             for number in 0..<7 {
-                let body = try await engine.storeBody(300, seed: number)
-                try await engine.put("\(number)", .stored(body))
-                ids.append(body.id)
+                let receipt = try await engine.storeBody(300, seed: number)
+                try await engine.put("\(number)", .stored(receipt))
+                ids.append(receipt.body.id)
             }
             _ = try await engine.createSnapshot(to: bed.path("full.snap"), withData: true)
             _ = try await engine.createSnapshot(to: bed.path("bare.snap"), withData: false)

@@ -20,7 +20,7 @@ struct LossTests {
     }
 
     private func putLost(_ key: String, _ engine: LocalEngine) async throws {
-        let body = try await engine.storeBody(500, seed: 2)
+        let body = try await engine.storeBody(500, seed: 2).body
         try await engine.put(key, .stored(body))
         try engine.loseFiles(of: [body.id])
     }

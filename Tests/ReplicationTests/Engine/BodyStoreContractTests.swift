@@ -48,19 +48,21 @@ struct BodyStoreContractTests {
         }
     }
 
-    @Test("A transaction whose bodies have no known holder in common is offered again")
-    func transaction() async throws {
-        try await withEngine(.replicatedFiles) { engine in
-            while (engine as? ReplicatedEngine)?.node.clusterVersion != .newest { try await Task.sleep(for: .milliseconds(10)) }
+    @Test(
+        "A write keeps its bodies at every cluster version, whether its holders are right, outdated or unknown",
+        arguments: [(ClusterVersion.first, 1), (.newest, 1), (.outsideStores, 2), (.newest, 2)], [[1], [9], []] as [[UInt64]])
+    func offers(_ setup: (version: ClusterVersion, bodyCount: Int), holders: [UInt64]) async throws {
+        try await withEngine(.replicatedFiles, version: setup.version) { engine in
             let (store, owner) = (engine.bodies, Owner(canonicalID: "o", displayName: "O"))
             _ = try await engine.write(CreateBucket(name: "bucket", owner: owner, location: ""))
-            let bodies = [try await write(content, to: store), try await write(content, to: store)]
+            var bodies: [StoredBody] = []
+            for _ in 0..<setup.bodyCount { bodies.append(try await write(content, to: store)) }
             let changes: [MetadataChange] = try bodies.map { body in
                 .putObject(
                     PutObject(
                         bucket: BucketReference(name: "bucket", requiredOwner: nil),
                         key: try ObjectKey(Array("\(body.id)".utf8)),
-                        body: .stored(body), etag: EntityTag(high: 1, low: 2), owner: owner))
+                        body: .stored(body, holders: holders), etag: EntityTag(high: 1, low: 2), owner: owner))
             }
             if case .refused(_, let error) = try await engine.commit(changes) { throw error }
             for body in bodies { #expect(try await !isLost(body, in: store)) }
@@ -93,8 +95,6 @@ struct BodyStoreContractTests {
     @Test("A deletion that a slow reader has delayed spares a body that is moving back", arguments: Kind.allCases)
     func lateDeletion(_ kind: Kind) async throws {
         try await withEngine(kind) { engine in
-            // A new cluster raises its version only after it has begun to serve.
-            while try await !engine.hasOutsideStores() { try await Task.sleep(for: .milliseconds(10)) }
             let (store, id, owner) = (engine.bodies, OutsideID(high: 1, low: 2), Owner(canonicalID: "o", displayName: "O"))
             let (body, last) = (try await write(content, to: store), try await write(content, to: store))
             func queueMove(to place: BodyPlace) async throws {
@@ -142,7 +142,9 @@ struct BodyStoreContractTests {
         try await withEngine(kind) { try await test($0.bodies) }
     }
 
-    private func withEngine(_ kind: Kind, _ test: (any CoordinatedEngine) async throws -> Void) async throws {
+    private func withEngine(
+        _ kind: Kind, version: ClusterVersion = .newest, _ test: (any CoordinatedEngine) async throws -> Void
+    ) async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "bodies-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -156,11 +158,13 @@ struct BodyStoreContractTests {
             do { try await test(engine) } catch { Issue.record(error) }
             await engine.close()
         case .replicatedFiles:
-            let engine = try ReplicatedEngine.alone(in: directory)
+            let engine = try ReplicatedEngine.alone(in: directory, version: version)
             do {
                 _ = try await engine.start()
                 // Linearizable reads are refused until the node has founded its cluster.
                 while (try? await engine.index(of: .linearizable)) == nil { try await Task.sleep(for: .milliseconds(10)) }
+                // It raises its version only after it has begun to serve.
+                try await eventually { engine.node.clusterVersion == version }
                 try await test(engine)
             } catch { Issue.record(error) }
             await engine.close()
