@@ -153,12 +153,16 @@ private func code(_ body: () async throws -> Void) async -> EngineError.Code? {
 }
 
 /// The real file system, which is said to have as many bytes left as a test wants.
-private struct SpaceReportingFileSystem: FileSystem {
+struct SpaceReportingFileSystem: FileSystem {
     let base = POSIXFileSystem()
     let available: @Sendable () -> UInt64
+    var willOpen: @Sendable (_ path: String) -> Void = { _ in }
 
     func availableByteCount(at path: String) throws(FileSystemError) -> UInt64 { available() }
-    func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> any File { try base.open(path, mode) }
+    func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> any File {
+        willOpen(path)
+        return try base.open(path, mode)
+    }
     func rename(_ source: String, to target: String) throws(FileSystemError) { try base.rename(source, to: target) }
     func unlink(_ path: String) throws(FileSystemError) { try base.unlink(path) }
     func link(_ source: String, to target: String) throws(FileSystemError) { try base.link(source, to: target) }

@@ -1,9 +1,11 @@
 import BodyIdentity
 import Engines
 import FileAccess
+import Glibc
 import KeyValueStore
 import MetadataState
 import ObjectDataStore
+import Synchronization
 import Testing
 
 @Suite("A single node checks its own data", .timeLimit(.minutes(2)))
@@ -50,6 +52,67 @@ struct LocalIntegrityTests {
         await engine.close()
     }
 
+    @Test("Restarts with an unrepaired body do not set the scrub back, and notice when its file has returned")
+    func progress() async throws {
+        let path = try await bed.withBucket { engine in
+            let path = try await put("lost", engine)
+            for key in 1...4 { _ = try await put("\(key)", engine) }
+            return path
+        }
+        try POSIXFileSystem().rename(path, to: bed.directory + "/aside")
+        for (verified, damagedCount) in [(UInt64(2000), 1), (3000, 1), (4000, 0)] {
+            if damagedCount == 0 { try POSIXFileSystem().rename(bed.directory + "/aside", to: path) }
+            let clock = ManualClock()
+            var configuration = bed.configuration()
+            configuration.workerClock = clock
+            let engine = try LocalEngine(configuration)
+            engine.workers.start([engine.integrity.workers[1]])
+            // Enough for one body at the scrub's lowest rate.
+            try await clock.pass(.milliseconds(1))
+            let status = await engine.integrity.status()
+            #expect(status.scrub.round?.verifiedByteCount == verified)
+            #expect(status.damagedBodyCount == damagedCount)
+            await engine.close()
+        }
+    }
+
+    @Test("A verification waits for the one before it, within its own time limit")
+    func turns() async throws {
+        let path = try await bed.withBucket { try await put("whole", $0) }
+        let (openCount, isHeld) = (Atomic(0), Atomic(true))
+        var disk = SpaceReportingFileSystem(available: { 1 << 40 })
+        disk.willOpen = { opened in
+            guard opened == path, openCount.add(1, ordering: .relaxed).oldValue == 0 else { return }
+            while isHeld.load(ordering: .relaxed) { usleep(1000) }
+        }
+        var configuration = bed.configuration()
+        configuration.fileSystem = disk
+        let engine = try LocalEngine(configuration)
+        let first = Task { await engine.integrity.verify(within: .seconds(600)) }
+        try await eventually { openCount.load(ordering: .relaxed) > 0 }
+        #expect(await engine.integrity.verify(within: .milliseconds(200)).bodies == .unfinished)
+        isHeld.store(false, ordering: .relaxed)
+        #expect(await first.value.bodies == .sound)
+        await engine.close()
+    }
+
+    @Test("A weekly check on a full disk does not count, and is repeated once there is room")
+    func fullDisk() async throws {
+        let (clock, available) = (ManualClock(), Atomic<UInt64>(0))
+        var configuration = bed.configuration()
+        (configuration.workerClock, configuration.reservedByteCount) = (clock, 1 << 20)
+        configuration.fileSystem = SpaceReportingFileSystem(available: { available.load(ordering: .relaxed) })
+        let engine = try LocalEngine(configuration)
+        engine.workers.start([engine.integrity.workers[0]])
+        try await clock.pass(LocalIntegrity.period)
+        #expect(engine.workers.statuses.map(\.state) == [.failing])
+        #expect(await engine.integrity.status().millisecondsSinceStoreCheck == 7 * 86_400_000)
+        available.store(1 << 40, ordering: .relaxed)
+        try await clock.pass(.seconds(600))
+        #expect(await engine.integrity.status().millisecondsSinceStoreCheck == 0)
+        await engine.close()
+    }
+
     @Test("Writes and deletions during concurrent verifications are not damage")
     func busy() async throws {
         try await bed.withBucket { engine in
@@ -71,9 +134,14 @@ struct LocalIntegrityTests {
     }
 
     private func putAndLose(_ key: String, _ engine: LocalEngine) async throws {
+        try POSIXFileSystem().unlink(try await put(key, engine))
+    }
+
+    /// - Returns: the path of the body's file.
+    private func put(_ key: String, _ engine: LocalEngine) async throws -> String {
         let body = try await engine.storeBody(1000, seed: 2)
         try await engine.put(key, .stored(body))
-        try POSIXFileSystem().unlink("\(bed.objectDataPath)/\(ObjectDataStore.Directory(of: body.id))/\(body.id)")
+        return "\(bed.objectDataPath)/\(ObjectDataStore.Directory(of: body.id))/\(body.id)"
     }
 
     private func loseVersion(in store: RocksDBStore) throws {
