@@ -18,7 +18,7 @@ struct RemovalClaimTests {
         cluster.isolated = silent.map { NodeID($0) }
         cluster.run(milliseconds: 2 * TestCluster.settings.unreachableMilliseconds)
         #expect(try cluster.answer(to: command, on: cluster.awaitLeader()) == .done)
-        let state = try MetadataReader(cluster.awaitLeader().store.makeSnapshot()).outsideState()
+        let state = try MetadataReader(cluster.awaitLeader().store.makeSnapshot(), tier: .all).outsideState()
         return try #require(state).lineages[store: "far"].owedClaims.count
     }
 
