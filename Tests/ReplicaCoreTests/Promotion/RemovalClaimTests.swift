@@ -4,7 +4,7 @@ import ReplicaCore
 import ReplicaTestKit
 import Testing
 
-@Suite("Removing a member of a silent site claims the outside copies that it may need")
+@Suite("Removing a silent member of another site claims the outside copies that it may need")
 struct RemovalClaimTests {
     private static let leaver = NodeID(4)
     private static let removals: [OperatorCommand] = [.remove(leaver, isForced: false), .leave(leaver)]
@@ -18,14 +18,30 @@ struct RemovalClaimTests {
         cluster.isolated = silent.map { NodeID($0) }
         cluster.run(milliseconds: 2 * TestCluster.settings.unreachableMilliseconds)
         #expect(try cluster.answer(to: command, on: cluster.awaitLeader()) == .done)
+        try cluster.run { cluster.leader != nil && !cluster.leadersConfiguration.members.contains(Self.leaver) }
         let state = try MetadataReader(cluster.awaitLeader().store.makeSnapshot(), tier: .all).outsideState()
         return try #require(state).lineages[store: "far"].owedClaims.count
     }
 
-    @Test("Only if no member of the site answers", arguments: removals, [[], [4], [5], [4, 5]] as [[UInt64]])
+    @Test(
+        "Only if it is silent, whether or not its neighbour answers", arguments: removals,
+        [[], [4], [5], [4, 5]] as [[UInt64]])
     func removal(command: OperatorCommand, silent: [UInt64]) throws {
         let cluster = try TestCluster.east(learners: ["west", "west"])
-        #expect(try claimCount(after: command, silent: silent, in: cluster) == (silent == [4, 5] ? 1 : 0))
+        #expect(try claimCount(after: command, silent: silent, in: cluster) == (silent.contains(4) ? 1 : 0))
+    }
+
+    @Test("A failed machine in the site of all voters takes none", arguments: removals)
+    func failedMachine(command: OperatorCommand) throws {
+        #expect(try claimCount(after: command, silent: [4], in: TestCluster.east(learners: ["east", "west"])) == 0)
+    }
+
+    @Test("The autopilot follows the same rule", arguments: ["east", "west"])
+    func reaping(site: String) throws {
+        let cluster = try TestCluster.east(learners: [site, site])
+        var plan = TestCluster.quickPlan()
+        plan.reapAfter = 2000
+        #expect(try claimCount(after: .changeTopology(.setPlan(plan)), silent: [4], in: cluster) == (site == "west" ? 1 : 0))
     }
 
     @Test("A replacement does not answer for its site")

@@ -47,7 +47,9 @@ struct Autopilot: Sendable {
         // A step that cannot be proposed now is decided anew at the next look.
         switch step {
         case .setVoters(let voters): membership.begin(.setVoters(voters), nil, decision: decision, &local)
-        case .remove(let node): _ = try? local.propose([.record(decision)], steps: [MembershipStep(.remove, node)])
+        case .remove(let node):
+            let claim: [TopologyChange] = local.needsClaim(toRemove: node) ? [.claimForRemoved] : []
+            _ = try? local.propose([.record(decision)] + claim, steps: [MembershipStep(.remove, node)])
         case .markSlow(let node, let length):
             _ = try? local.propose([.markSlow(node, milliseconds: length), .record(decision)])
         case .transfer(let node):

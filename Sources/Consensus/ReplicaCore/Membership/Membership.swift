@@ -215,7 +215,7 @@ struct Membership: Sendable {
                 ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
         case .replace(let old, let new):
             let steps = [MembershipStep(.addVoter, new), MembershipStep(.remove, old)]
-            let claims = local.needsClaim(toRemove: old, replacement: new)
+            let claims = local.needsClaim(toRemove: old)
             return awaitLearner(new, operation, &local) ?? propose(steps, claims: claims, operation, &local) { .changing($0) }
         }
     }

@@ -52,14 +52,14 @@ extension LocalNode {
         }
     }
 
-    /// Whether a member may have been promoted without our hearing of it, because its whole site is silent. It may not reach the
-    /// outside stores either, and then only its membership keeps the collector from the copies that it needs.
+    /// Whether a member may have been promoted without our hearing of it. It may not reach the outside stores either, and then
+    /// only its membership keeps the collector from the copies that it needs.
     ///
-    /// - Parameter replacement: may be new to the site, so its answers say nothing about the old nodes.
-    func needsClaim(toRemove node: NodeID, replacement: NodeID? = nil) -> Bool {
-        guard version >= .epochs, !topology.isReader(node) else { return false }
+    /// Answers from its neighbours prove nothing: they may have joined since, or have been left out of the promotion.
+    func needsClaim(toRemove node: NodeID) -> Bool {
+        guard version >= .epochs, !topology.isReader(node), !isHeard(node) else { return false }
         let site = topology.profile(of: node).site
-        return !fullMembers.contains { $0 != replacement && topology.profile(of: $0).site == site && isHeard($0) }
+        return core.configuration.voters.contains { topology.profile(of: $0).site != site }
     }
 
     // MARK: Proposing
