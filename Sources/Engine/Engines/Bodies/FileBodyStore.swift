@@ -27,7 +27,7 @@ final class FileBodyStore: BodyStore {
             threadCount: configuration.bodyThreadCount, configuration.logger)
         files.keepFiles { (try? MetadataReader(store.makeSnapshot(), tier: .all).needsFile(of: $0)) ?? true }
         lifetimes = BodyLifetimes { [files] released in Task { await files.delete(released) } }
-        damaged = DamagedBodies(files, BodyReferences(publication, threads: readThreads), logger: configuration.logger)
+        damaged = DamagedBodies(files, BodyReferences(publication, threads: readThreads), configuration)
         sweep = Self.startSweep(files, store.makeSnapshot(), configuration.logger)
         (self.space, self.readThreads) = (space, readThreads)
     }

@@ -42,9 +42,13 @@ package final class BodyScrub: Sendable {
     package var figures: Figures { counted.withLock { $0 } }
 
     /// Each step finishes one round.
-    package func worker(for target: any ScrubTarget, period: Duration) -> Worker {
+    /// - Parameter prepare: runs before the first round.
+    package func worker(
+        for target: any ScrubTarget, period: Duration, prepare: @escaping @Sendable () async throws -> Void = {}
+    ) -> Worker {
         Worker("body-scrub", WorkerSchedule(every: Self.pause), unit: "bytes", state: ScrubPosition?.none) {
             [self] saved, context in
+            if saved == nil { try await Self.awaitingDescriptors(on: context.clock, prepare) }
             var position = if let saved { saved } else { await files.loadScrubPosition() }
             defer { saved = position }
             let (begin, isResumed) = (context.clock.now, position.last != nil)

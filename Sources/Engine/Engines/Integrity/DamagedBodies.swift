@@ -2,6 +2,7 @@ import BodyIdentity
 import Logging
 import MetadataState
 import NIOCore
+import NIOPosix
 import ObjectDataStore
 import Synchronization
 
@@ -14,10 +15,16 @@ final class DamagedBodies: ScrubTarget, BodyFallback {
     let scrubber: BodyScrub
     private let files: ObjectDataStore
     private let logger: Logger
-    private let found = Mutex<[BodyID: StoredBody]>([:])
+    private let found: Mutex<[BodyID: StoredBody]>
+    /// Locked only on the files' threads.
+    private let saved: Mutex<DamagedBodiesFile>
 
-    init(_ files: ObjectDataStore, _ references: BodyReferences, logger: Logger) {
-        (self.files, self.logger, scrubber) = (files, logger, BodyScrub(files, references))
+    /// Blocks.
+    init(_ files: ObjectDataStore, _ references: BodyReferences, _ configuration: LocalEngineConfiguration) {
+        (self.files, logger, scrubber) = (files, configuration.logger, BodyScrub(files, references))
+        let file = DamagedBodiesFile(configuration, countMax: Self.countMax)
+        found = Mutex(file.bodies)
+        saved = Mutex(file)
     }
 
     var keepsFiles: Bool { true }
@@ -46,31 +53,38 @@ final class DamagedBodies: ScrubTarget, BodyFallback {
         found.withLock { $0[body.id] = nil }
     }
 
-    /// Findings are not stored. Instead, the next start continues at the first of them, and so reports damage again at once.
+    /// Reads the known ones at full speed, because their files may have been put back. - Returns: those that it has read.
+    func recheck() async throws -> Set<StoredBody> {
+        let known = Set(await current())
+        for body in known { try await scrub(body, ByteRateLimiter(bytesPerSecond: nil)) }
+        return known
+    }
+
     func save(_ position: ScrubPosition) async {
-        guard let first = await current().map(\.id).min() else { return await files.saveScrubPosition(position) }
-        var before = ScrubPosition()
-        before.last = BodyID(origin: first.sequence == 0 ? first.origin &- 1 : first.origin, sequence: first.sequence &- 1)
-        await files.saveScrubPosition(before)
+        // The findings come first, so that a crash cannot leave the position beyond one that was not saved.
+        await saveFindings()
+        await files.saveScrubPosition(position)
+    }
+
+    private func saveFindings() async {
+        _ = await files.threads.runBlocking { [self] in saved.withLock { file in file.save(found.withLock { $0 }) } }
     }
 
     func read(
         _ body: StoredBody, at offset: UInt64, maxByteCount: Int, after error: ObjectDataStoreError
     ) async throws(EngineError) -> ByteBuffer {
-        if BodyStoreError(error).isLoss { try? await add(body, "\(error)") }
+        if BodyStoreError(error).isLoss, found.withLock({ $0[body.id] == nil }) { try? await add(body, "\(error)") }
         throw EngineError(error)
     }
 
     private func add(_ body: StoredBody, _ cause: String) async throws {
         // The caller's reference may be hours old. A file is deleted only after the view that releases it is published.
-        guard found.withLock({ $0[body.id] == nil }), try await scrubber.references.unneeded(among: [body.id]).isEmpty else {
-            return
-        }
+        guard try await scrubber.references.unneeded(among: [body.id]).isEmpty else { return }
         logger.error("A body is damaged, and there is no other copy", metadata: ["body": "\(body.id)", "error": "\(cause)"])
         let isFirst = found.withLock { found in
             if found.count < Self.countMax { found[body.id] = body }
             return found.count == 1
         }
-        if isFirst { await save(ScrubPosition()) }
+        if isFirst { await saveFindings() }
     }
 }

@@ -31,7 +31,10 @@ package final class LocalIntegrity: Sendable {
     private struct State {
         var damage: String?
         var checkedAt: ContinuousClock.Instant?
+        /// When a check on a full disk last found nothing.
+        var inconclusiveAt: ContinuousClock.Instant?
         var isChecking = false
+        var isVerifyingBodies = false
         /// Checks that an operator waits for. A paced one gives way to them.
         var urgentCount = 0
         var isClosed = false
@@ -41,6 +44,10 @@ package final class LocalIntegrity: Sendable {
 
     /// The default `scrub_period` of a cluster.
     package static let period = Duration.seconds(7 * 86_400)
+    /// How often a waiting check looks for its turn.
+    private static let turnInterval = Duration.milliseconds(20)
+    private static let inconclusive = StoreCheck.Outcome.failed(
+        "the disk is too full for a checkpoint, and the store's cache may hide damage: free some space")
 
     private let store: RocksDBStore
     private let bodies: DamagedBodies
@@ -62,7 +69,8 @@ package final class LocalIntegrity: Sendable {
             case nil: return .wait(.seconds(60))
             }
         }
-        return [storeCheck, bodies.scrubber.worker(for: bodies, period: Self.period)]
+        let scrub = bodies.scrubber.worker(for: bodies, period: Self.period) { [bodies] in _ = try await bodies.recheck() }
+        return [storeCheck, scrub]
     }
 
     package func status() async -> Status {
@@ -111,9 +119,13 @@ package final class LocalIntegrity: Sendable {
     private func verifyBodies() async -> Verdict {
         let unlimited = ByteRateLimiter(bytesPerSecond: nil)
         do {
+            // Several passes at full speed would take all the threads that read clients' bodies.
+            while state.withLock({ exchange(&$0.isVerifyingBodies, with: true) }) {
+                try await Task.sleep(for: Self.turnInterval)
+            }
+            defer { state.withLock { $0.isVerifyingBodies = false } }
             // These come first, so that even a short verification notices files that were put back.
-            let known = Set(await bodies.current())
-            for body in known { try await bodies.scrub(body, unlimited) }
+            let known = try await bodies.recheck()
             try await bodies.scrubber.references.pass(after: nil) {
                 if !known.contains($0) { try await bodies.scrub($0, unlimited) }
             }
@@ -150,7 +162,7 @@ package final class LocalIntegrity: Sendable {
             // A check in the thread's queue could not be cancelled, so it waits for its turn here.
             while isWanted() {
                 if state.withLock({ exchange(&$0.isChecking, with: true) }) {
-                    try? await Task.sleep(for: .milliseconds(20))
+                    try? await Task.sleep(for: Self.turnInterval)
                     continue
                 }
                 defer { state.withLock { $0.isChecking = false } }
@@ -167,10 +179,16 @@ package final class LocalIntegrity: Sendable {
         let check = StoreCheck(number: 0, isPaced: isPaced, isOfFreshStore: isPaced && state.withLock { $0.checkedAt == nil })
         // A checkpoint flushes the store, and a flush that fills the disk would stop all writes.
         let hasRoom = ((try? fileSystem.availableByteCount(at: path)) ?? .max) >= configuration.reservedByteCount
+        let (mayMissDamage, now) = (!hasRoom && !check.isOfFreshStore, configuration.workerClock.now)
+        // The worker's retries wait for room, and do not each read the whole store.
+        if mayMissDamage, isPaced, let last = state.withLock({ $0.inconclusiveAt }), now < last + Self.period {
+            return Self.inconclusive
+        }
         let outcome = hasRoom ? check.run(on: { store }, in: path, fileSystem, isWanted: isWanted) : check.read(store, isWanted)
         if case .failed = outcome { return isWanted() ? outcome : nil }
-        if outcome == .sound, !hasRoom, !isPaced {
-            return .failed("the disk is too full for a checkpoint, and the store's cache may hide damage: free some space")
+        if outcome == .sound, mayMissDamage {
+            state.withLock { $0.inconclusiveAt = now }
+            return Self.inconclusive
         }
         if case .damaged(let finding) = outcome {
             let consequence = "there is no other copy, so this node keeps serving: restore a backup"
