@@ -79,7 +79,8 @@ struct LocalIntegrityTests {
     @Test("A verification waits for the one before it, within its own time limit")
     func turns() async throws {
         let path = try await bed.withBucket { try await put("whole", $0) }
-        let (openCount, isHeld) = (Atomic(0), Atomic(true))
+        let openCount = Atomic(0)
+        let isHeld = Atomic(true)
         var disk = SpaceReportingFileSystem(available: { 1 << 40 })
         disk.willOpen = { opened in
             guard opened == path, openCount.add(1, ordering: .relaxed).oldValue == 0 else { return }
@@ -98,7 +99,8 @@ struct LocalIntegrityTests {
 
     @Test("A weekly check on a full disk does not count, and is repeated once there is room")
     func fullDisk() async throws {
-        let (clock, available) = (ManualClock(), Atomic<UInt64>(0))
+        let clock = ManualClock()
+        let available = Atomic<UInt64>(0)
         var configuration = bed.configuration()
         (configuration.workerClock, configuration.reservedByteCount) = (clock, 1 << 20)
         configuration.fileSystem = SpaceReportingFileSystem(available: { available.load(ordering: .relaxed) })
