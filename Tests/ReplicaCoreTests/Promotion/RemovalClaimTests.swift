@@ -1,3 +1,5 @@
+import InMemoryStorage
+import KeyValueStore
 import MetadataState
 import Raft
 import ReplicaCore

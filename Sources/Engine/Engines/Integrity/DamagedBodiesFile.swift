@@ -1,6 +1,7 @@
 import BodyIdentity
 import FileAccess
 import Logging
+import ObjectDataStore
 
 /// Keeps a single node's findings across restarts. If they are lost, the scrub finds them again, so nothing throws. It blocks.
 struct DamagedBodiesFile {
