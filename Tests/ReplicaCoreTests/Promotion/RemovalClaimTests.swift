@@ -6,7 +6,7 @@ import ReplicaCore
 import ReplicaTestKit
 import Testing
 
-@Suite("Removing a silent member of another site claims the outside copies that it may need")
+@Suite("Removing a silent member of a cluster with several sites claims the outside copies that it may need")
 struct RemovalClaimTests {
     private static let leaver = NodeID(4)
     private static let removals: [OperatorCommand] = [.remove(leaver, isForced: false), .leave(leaver)]
@@ -33,9 +33,10 @@ struct RemovalClaimTests {
         #expect(try claimCount(after: command, silent: silent, in: cluster) == (silent.contains(4) ? 1 : 0))
     }
 
-    @Test("A failed machine in the site of all voters takes none", arguments: removals)
-    func failedMachine(command: OperatorCommand) throws {
-        #expect(try claimCount(after: command, silent: [4], in: TestCluster.east(learners: ["east", "west"])) == 0)
+    @Test("A failed machine takes none if there is only one site", arguments: removals, ["east", "west"])
+    func failedMachine(command: OperatorCommand, other: String) throws {
+        let cluster = try TestCluster.east(learners: ["east", other])
+        #expect(try claimCount(after: command, silent: [4], in: cluster) == (other == "east" ? 0 : 1))
     }
 
     @Test("The autopilot follows the same rule", arguments: ["east", "west"])
@@ -46,7 +47,7 @@ struct RemovalClaimTests {
         #expect(try claimCount(after: .changeTopology(.setPlan(plan)), silent: [4], in: cluster) == (site == "west" ? 1 : 0))
     }
 
-    @Test("A replacement does not answer for its site")
+    @Test("A replacement follows the same rule")
     func replacement() throws {
         let cluster = try TestCluster.east(learners: ["west", "west"])
         #expect(try cluster.answer(to: .setVoters([1, 2, 3, 4].map { NodeID($0) })) == .done)

@@ -59,7 +59,7 @@ extension LocalNode {
     func needsClaim(toRemove node: NodeID) -> Bool {
         guard version >= .epochs, !topology.isReader(node), !isHeard(node) else { return false }
         let site = topology.profile(of: node).site
-        return core.configuration.voters.contains { topology.profile(of: $0).site != site }
+        return fullMembers.contains { topology.profile(of: $0).site != site }
     }
 
     // MARK: Proposing
