@@ -1757,6 +1757,7 @@ components:
       properties:
         survivors: { type: array, items: { $ref: "#/components/schemas/NodeID" } }
         accept_loss: { type: boolean, default: false }
+        without_claim: { type: boolean, default: false, description: Go on although an outside store cannot take the claim. }
     Promotion:
       type: object
       required: [stage, promoted, survivors, excluded, founder, last_index, keeps_acknowledged_writes, lost_objects]

@@ -10,7 +10,6 @@ from support.admin import ask, rustfs_admin
 from support.bodies import get, put
 from support.cluster import wait_until
 from support.outside import SEGMENT_BYTES, outside_metric, place, stores_section
-from test_sites import promote_when_possible, reinstate, request, succeeds
 
 
 @pytest.fixture
@@ -68,70 +67,6 @@ def test_the_collector_waits_for_a_member_that_is_down(start, outside):
     absent.start()
     wait_until(lambda: stores(leader)["stores"][0]["released"]["copies"] == 0, 60, lambda: stores(leader))
     assert list(outside.segments()) == kept
-
-
-def test_a_promoted_site_that_was_removed_before_anyone_heard_of_it_keeps_its_bodies(own_sites, outside):
-    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
-    cluster = own_sites({"east": 1}, standby={"west": 1}, extra=extra, storage={"cache_bytes": 0}).start()
-    old, new = cluster.nodes
-    assert request(old, "PUT", "/far").status == 200
-    place(old, "far", "far")
-    shared = write(old, outside, "shared")
-    wait_until(lambda: request(new, "HEAD", "/far/shared").status == 200, 60, new.log)
-    old.stop()
-    with outside.proxy.fault("denied", "PUT"):
-        promote_when_possible(new, "2")
-        new.stop()
-
-    cluster.wait_until_ready(nodes=[old.start()])
-    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
-    later = write(old, outside, "later")
-    for key in ("shared", "later"):
-        assert request(old, "DELETE", f"/far/{key}").status == 204
-    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
-    assert set(shared) <= set(outside.segments())
-    wait_for_problem(old, "the claim abandoned-", "collector_waiting")
-
-    cluster.wait_until_ready(nodes=[new.start()])
-    assert request(new, "GET", "/far/shared").status == 200
-
-
-def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(own_sites, outside):
-    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
-    cluster = own_sites({"east": 1}, standby={"west": 1}, extra=extra, storage={"cache_bytes": 0}).start()
-    old, new = cluster.nodes
-    assert request(old, "PUT", "/far").status == 200
-    place(old, "far", "far")
-    shared = write(old, outside, "early") + write(old, outside, "live")
-    wait_until(lambda: request(new, "HEAD", "/far/live").status == 200, 60, new.log)
-    first = old.status()["cluster_id"]
-    new.stop()
-    assert request(old, "DELETE", "/far/early").status == 204
-    old.stop()
-    with outside.proxy.fault("denied", "PUT", part="/claims/"):
-        promote_when_possible(new.start(), "2")
-        second = new.status()["cluster_id"]
-        new.kill()
-
-    succeeds(reinstate(old, second))
-    cluster.wait_until_ready(nodes=[old.start()])
-    wait_until(lambda: (old.status() or {}).get("epoch"), 60, old.status)
-    name = "abandoned-" + ask(old, "GET", "/claims")[1]["lineage"]
-    assert name in cluster.run("store", "claims", node=old)
-    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
-    later = write(old, outside, "later")
-    for key in ("live", "later"):
-        assert request(old, "DELETE", f"/far/{key}").status == 204
-    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
-    assert set(shared) <= set(outside.segments())
-
-    old.stop()
-    succeeds(reinstate(new, first))
-    cluster.wait_until_ready(nodes=[new.start()])
-    for key in ("early", "live"):
-        assert request(new, "GET", f"/far/{key}").status == 200
-    cluster.run("store", "drop-claim", name, "--yes", node=new)
-    assert not outside.keys(name + ".")
 
 
 def test_a_full_store_is_rid_of_what_needs_no_new_horizon(start, outside, tmp_path):

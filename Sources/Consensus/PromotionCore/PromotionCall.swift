@@ -24,6 +24,8 @@ package enum PromotionCall: Hashable, Sendable {
         case follow = 5
         /// The founder gives the first vote, which makes the promotion final.
         case confirm = 6
+        /// Like `found`, but the operator accepts that the outside stores cannot take its claim.
+        case foundWithoutClaim = 7
     }
 
     static let layoutVersion: UInt8 = 1

@@ -17,7 +17,7 @@ extension ReplicatedStateMachine {
         let old = state
         precondition(old.cluster == succession.predecessor && old.applied == succession.fork.index, "not the state at the fork")
         var metadata = try MetadataStateMachine(loading: transaction)
-        let lineage = OutsideID(high: succession.successor.rawValue, low: succession.predecessor.rawValue)
+        let lineage = succession.lineage
         let first = old.takesEpoch(of: succession) ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
         try metadata.promote(as: lineage, at: milliseconds, lacking: lacking, first: first, in: transaction)
         self = try ReplicatedStateMachine(loading: transaction, supporting: max(old.version, .newest))
@@ -30,6 +30,9 @@ extension ReplicatedStateMachine {
 }
 
 extension Succession {
+    /// Of the successor, in the outside stores.
+    package var lineage: OutsideID { OutsideID(high: successor.rawValue, low: predecessor.rawValue) }
+
     /// Where the successor's log begins. Version ids and upload ids are log indexes, so rivals must begin far apart. Starting points
     /// that followed the clock would be too close: the cluster that is kept would soon run into the other's ids.
     package var firstIndex: LogIndex {

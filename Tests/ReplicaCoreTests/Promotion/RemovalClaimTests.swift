@@ -6,7 +6,7 @@ import ReplicaCore
 import ReplicaTestKit
 import Testing
 
-@Suite("Removing a silent member of a cluster with several sites claims the outside copies that it may need")
+@Suite("Removing a member that was given a site claims the outside copies that it may need")
 struct RemovalClaimTests {
     private static let leaver = NodeID(4)
     private static let removals: [OperatorCommand] = [.remove(leaver, isForced: false), .leave(leaver)]
@@ -26,20 +26,20 @@ struct RemovalClaimTests {
     }
 
     @Test(
-        "Only if it is silent, whether or not its neighbour answers", arguments: removals,
+        "Whether or not it or its neighbour answers", arguments: removals,
         [[], [4], [5], [4, 5]] as [[UInt64]])
     func removal(command: OperatorCommand, silent: [UInt64]) throws {
         let cluster = try TestCluster.east(learners: ["west", "west"])
-        #expect(try claimCount(after: command, silent: silent, in: cluster) == (silent.contains(4) ? 1 : 0))
+        #expect(try claimCount(after: command, silent: silent, in: cluster) == 1)
     }
 
-    @Test("A failed machine takes none if there is only one site", arguments: removals, ["east", "west"])
-    func failedMachine(command: OperatorCommand, other: String) throws {
-        let cluster = try TestCluster.east(learners: ["east", other])
-        #expect(try claimCount(after: command, silent: [4], in: cluster) == (other == "east" ? 0 : 1))
+    @Test("A failed machine takes none if it has no site", arguments: removals, ["default", "east"])
+    func failedMachine(command: OperatorCommand, site: String) throws {
+        let cluster = try TestCluster.east(learners: [site, "east"])
+        #expect(try claimCount(after: command, silent: [4], in: cluster) == (site == "default" ? 0 : 1))
     }
 
-    @Test("The autopilot follows the same rule", arguments: ["east", "west"])
+    @Test("The autopilot follows the same rule", arguments: ["default", "west"])
     func reaping(site: String) throws {
         let cluster = try TestCluster.east(learners: [site, site])
         var plan = TestCluster.quickPlan()

@@ -180,9 +180,10 @@ struct Membership: Sendable {
 
     /// - Parameter members: new ones, and new addresses.
     private func propose(
-        _ steps: [MembershipStep], members: [Member] = [], claims: Bool = false, _ operation: MembershipOperation,
+        _ steps: [MembershipStep], members: [Member] = [], _ operation: MembershipOperation,
         _ local: inout LocalNode, _ next: (LogIndex) -> MembershipOperation.Step
     ) -> Move {
+        let claims = steps.contains { $0.kind == .remove && local.needsClaim(toRemove: $0.node) }
         // A claim has no date, so a removal need not wait for the members' clocks.
         let update = claims ? TopologyUpdate([.claimForRemoved], at: 0) : nil
         let change = ConfigurationChange(steps, context: MemberContext(members, update: update).encoded())
@@ -204,9 +205,8 @@ struct Membership: Sendable {
     private mutating func catchUp(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
         switch operation.goal {
         case .remove(let node):
-            let claims = local.needsClaim(toRemove: node)
             return awaitVoters(without: node, operation, local) ?? awaitBodies(without: node, operation, local)
-                ?? propose([MembershipStep(.remove, node)], claims: claims, operation, &local) { .changing($0) }
+                ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
         case .changeAddress(let member):
             return propose([MembershipStep(.update, member.node)], members: [member], operation, &local) { .changing($0) }
         case .voters(let voters): return awaitSpares(among: voters, operation, &local) ?? setVoters(voters, operation, &local)
@@ -215,8 +215,7 @@ struct Membership: Sendable {
                 ?? propose([MembershipStep(.addVoter, node)], operation, &local) { .changing($0) }
         case .replace(let old, let new):
             let steps = [MembershipStep(.addVoter, new), MembershipStep(.remove, old)]
-            let claims = local.needsClaim(toRemove: old)
-            return awaitLearner(new, operation, &local) ?? propose(steps, claims: claims, operation, &local) { .changing($0) }
+            return awaitLearner(new, operation, &local) ?? propose(steps, operation, &local) { .changing($0) }
         }
     }
 

@@ -52,15 +52,9 @@ extension LocalNode {
         }
     }
 
-    /// Whether a member may have been promoted without our hearing of it. It may not reach the outside stores either, and then
-    /// only its membership keeps the collector from the copies that it needs.
-    ///
-    /// Answers from its neighbours prove nothing: they may have joined since, or have been left out of the promotion.
-    func needsClaim(toRemove node: NodeID) -> Bool {
-        guard version >= .epochs, !topology.isReader(node), !isHeard(node) else { return false }
-        let site = topology.profile(of: node).site
-        return fullMembers.contains { topology.profile(of: $0).site != site }
-    }
+    /// A member may be promoted without our hearing of it, even one that still answers but misses its removal. It may not reach
+    /// the outside stores either, and then only its membership keeps the collector from the copies that it needs.
+    package func needsClaim(toRemove node: NodeID) -> Bool { topology.claims(whenRemoving: node, at: version) }
 
     // MARK: Proposing
 

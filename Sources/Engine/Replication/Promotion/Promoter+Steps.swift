@@ -64,7 +64,8 @@ extension Promoter {
         case (.rehearse, _): return .loss(try await rehearse(nodes, own))
         case (.freeze, .frozen(_, let end)): try await record(.frozen(survivors: survivors, end: end))
         case (.freeze, _): try await freeze(with: survivors)
-        case (.found, .frozen(let pledged, _)) where pledged.map(\.node) == nodes && own.hasState && !own.isDamaged:
+        case (.found, .frozen(let pledged, _)), (.foundWithoutClaim, .frozen(let pledged, _)):
+            guard pledged.map(\.node) == nodes, own.hasState, !own.isDamaged else { return .busy }
             let end = try await stageRestores(own, from: nodes)
             guard end.index >= last else {
                 throw RaftNodeError.promotion(
@@ -78,6 +79,8 @@ extension Promoter {
             let revision = try await blocking {
                 try MetadataReader($0.applier.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
             }
+            // A tentative cluster has only the bodies that its own promotion has provided for.
+            if step == .found, !own.isTentative { try await claimOutsideBodies(for: succession) }
             let next = own.founding(
                 succession, among: others, lastRevision: revision, at: LocalEngineConfiguration.systemClock())
             try await record(next.fence)
@@ -97,7 +100,7 @@ extension Promoter {
                 node.handle(.confirmPromotion)
                 node.act()
             }
-        case (.found, _), (.recall, _): return .busy
+        case (.found, _), (.foundWithoutClaim, _), (.recall, _): return .busy
         }
         return nil
     }
@@ -221,17 +224,42 @@ extension Promoter {
             }
             return nil
         }
-        let copy = try await blocking { node -> RocksDBStore in
-            var replay = try TailReplay.onCopy(of: node.applier.store, node.configuration)
-            try replay.apply(through: last) {
-                try node.writer.entries(from: $0, through: last, byteCountMax: TailReplay.readByteCountMax)
-            }
-            return replay.store
-        }
+        let copy = try await replayOnCopy(through: last).store
         let found = try await engine.keeper.findLoss(survivors: survivors, in: copy)
         try await blocking { _ in copy.close() }
         (loss.bodyCount, loss.objectCount) = (UInt64(found.bodyCount), UInt64(found.objects.count))
         loss.objects = Array(found.objects.prefix(PromotionLoss.listedCountMax))
         return loss
+    }
+
+    /// The caller closes the store.
+    private func replayOnCopy(through last: LogIndex) async throws -> (store: RocksDBStore, state: ReplicatedState) {
+        try await blocking { node in
+            var replay = try TailReplay.onCopy(of: node.applier.store, node.configuration)
+            try replay.apply(through: last) {
+                try node.writer.entries(from: $0, through: last, byteCountMax: TailReplay.readByteCountMax)
+            }
+            return (replay.store, replay.machine.state)
+        }
+    }
+
+    /// The old cluster may be running, remove the survivors as failed machines, and then delete what they need.
+    private func claimOutsideBodies(for succession: Succession) async throws {
+        let (copy, state) = try await replayOnCopy(through: succession.fork.index)
+        let outside = try await blocking { node -> OutsideState? in
+            let found = Result { try MetadataReader(copy.makeSnapshot(), tier: .all).outsideState() }
+            copy.close()
+            try node.configuration.fileSystem.removeAll(node.configuration.statePaths.rehearsal)
+            return try found.get()
+        }
+        // The old cluster may or may not have committed the log's tail.
+        let isCovered = await onLoop { $0.replica.local.needsClaim(toRemove: succession.founder) }
+        if isCovered == true, state.topology.claims(whenRemoving: succession.founder, at: state.version) { return }
+        guard let outside else { return }
+        let claim = PromotionClaim(of: outside, at: succession.fork.index.rawValue, for: succession.lineage)
+        guard let obstacle = await claim.take(engine.outside.settings, node.logger) else { return }
+        throw RaftNodeError.promotion(
+            "the bodies in outside stores cannot be claimed (\(obstacle)), so the other nodes could delete them. Correct that, or add --without-claim if those nodes are stopped for good"
+        )
     }
 }

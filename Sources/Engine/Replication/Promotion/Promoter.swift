@@ -19,7 +19,8 @@ struct Promoter: Sendable {
     var node: RaftNode { engine.node }
     var settings: PromotionSettings { node.configuration.promotion }
 
-    func promote(_ survivors: [NodeID], acceptsLoss: Bool) async throws(PromotionRefusal) -> PromotionOutcome {
+    func promote(_ survivors: [NodeID], acceptsLoss: Bool, skipsClaim: Bool) async throws(PromotionRefusal) -> PromotionOutcome
+    {
         var rehearsed: (founder: NodeID, end: LogEnd, loss: PromotionLoss)?
         for _ in 0..<Self.roundCountMax {
             let surveyedAt = BootClock.now
@@ -55,7 +56,8 @@ struct Promoter: Sendable {
             }
             guard case .freeze(let nodes) = promotion.step else {
                 let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss, ageMilliseconds: age)
-                _ = try await ask(founder.node, to: .found, promotion, reports, keeping: outcome.lastIndex)
+                _ = try await ask(
+                    founder.node, to: skipsClaim ? .foundWithoutClaim : .found, promotion, reports, keeping: outcome.lastIndex)
                 return outcome
             }
             for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }
@@ -181,11 +183,15 @@ extension ReplicatedEngine {
     ///
     /// Each survivor stops with `StopReason.reopening` along the way, and must then be closed and opened again. Repeat the call until
     /// it is done.
-    package func promote(survivors: [NodeID], acceptsLoss: Bool) async throws(PromotionRefusal) -> PromotionOutcome {
+    package func promote(survivors: [NodeID], acceptsLoss: Bool, skipsClaim: Bool = false) async throws(PromotionRefusal)
+        -> PromotionOutcome
+    {
         let result: Result<PromotionOutcome, PromotionRefusal> = await withCheckedContinuation { caller in
             let isRunning = node.promotion.spawn { promoter in
                 do throws(PromotionRefusal) {
-                    caller.resume(returning: .success(try await promoter.promote(survivors, acceptsLoss: acceptsLoss)))
+                    caller.resume(
+                        returning: .success(
+                            try await promoter.promote(survivors, acceptsLoss: acceptsLoss, skipsClaim: skipsClaim)))
                 } catch { caller.resume(returning: .failure(error)) }
             }
             if !isRunning { caller.resume(returning: .failure(.unreachable(node.identity.node))) }

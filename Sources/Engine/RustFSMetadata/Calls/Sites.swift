@@ -79,10 +79,19 @@ extension ReplicatedMetadataEngine {
     /// - Throws: ``MetadataError/Code/membershipRefused``, for example while the old leader responds. After
     ///   ``MetadataError/Code/busy`` or ``MetadataError/Code/unavailable``, repeat the call.
     public func promote(survivors: [UInt64], acceptingLoss: Bool = false) async throws(MetadataError) -> SitePromotion {
+        try await promote(survivors: survivors, acceptingLoss: acceptingLoss, withoutClaim: false)
+    }
+
+    /// Like ``promote(survivors:acceptingLoss:)``, which in a cluster without sites fails if it cannot claim the bodies in an outside
+    /// store. Pass `withoutClaim` only if the other nodes are stopped for good, because they could delete those bodies.
+    public func promote(survivors: [UInt64], acceptingLoss: Bool, withoutClaim: Bool) async throws(MetadataError)
+        -> SitePromotion
+    {
         var nodes: [NodeID] = []
         for id in survivors { nodes.append(try NodeID(checking: id)) }
         do throws(PromotionRefusal) {
-            return SitePromotion(try await replicated.promote(survivors: nodes, acceptsLoss: acceptingLoss))
+            return SitePromotion(
+                try await replicated.promote(survivors: nodes, acceptsLoss: acceptingLoss, skipsClaim: withoutClaim))
         } catch {
             let code: MetadataError.Code =
                 switch error {

@@ -25,8 +25,9 @@ extension AdminRoute {
         event: { call, _ in
             guard let request = try? PromotionRequest(call.body) else { return nil }
             let survivors = request.survivors.map { "\($0)" }.joined(separator: ",").prefix(256)
+            let claim = request.withoutClaim == true ? " without_claim=true" : ""
             return AuditEvent(
-                action: "promote", target: "survivors=\(survivors) accept_loss=\(request.acceptLoss)", isCommand: true)
+                action: "promote", target: "survivors=\(survivors) accept_loss=\(request.acceptLoss)\(claim)", isCommand: true)
         }
     ) { call throws(AdminError) in
         let request = try PromotionRequest(call.body)
@@ -47,8 +48,10 @@ extension AdminRoute {
 
 extension PromotionRequest {
     fileprivate init(_ body: [UInt8]) throws(AdminError) {
-        let fields = try RequestFields(body, known: ["survivors", "accept_loss"])
-        self.init(survivors: try fields.nodeIDs("survivors"), acceptLoss: try fields.flag("accept_loss") ?? false)
+        let fields = try RequestFields(body, known: ["survivors", "accept_loss", "without_claim"])
+        self.init(
+            survivors: try fields.nodeIDs("survivors"), acceptLoss: try fields.flag("accept_loss") ?? false,
+            withoutClaim: try fields.flag("without_claim") ?? false)
     }
 }
 
@@ -67,7 +70,9 @@ extension ReplicatedEngine {
     fileprivate func promote(_ request: PromotionRequest) async throws(AdminError) -> PromotionDocument {
         do throws(PromotionRefusal) {
             let survivors = request.survivors.map { NodeID($0) }
-            return PromotionDocument(try await promote(survivors: survivors, acceptsLoss: request.acceptLoss), at: clusterTime)
+            let outcome = try await promote(
+                survivors: survivors, acceptsLoss: request.acceptLoss, skipsClaim: request.withoutClaim == true)
+            return PromotionDocument(outcome, at: clusterTime)
         } catch {
             let message = error.description.asSentence
             throw error.isInvalid

@@ -18,12 +18,16 @@ struct Promote: AdminCommand {
     @Flag(help: "Promote them, and give up whatever only the other nodes have. This cannot be undone.")
     var acceptLoss = false
 
+    @Flag(help: "Go on although an outside store cannot be used. Only if the other nodes are stopped for good.")
+    var withoutClaim = false
+
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
         let ids = survivors.listItems.compactMap { NodeNumber(argument: $0)?.rawValue }
         guard ids.count == survivors.listItems.count else {
             throw .usage("--survivors takes node ids with commas, like 4,5,6.")
         }
-        let result = try await outcome(of: PromotionRequest(survivors: ids, acceptLoss: acceptLoss), client)
+        let request = PromotionRequest(survivors: ids, acceptLoss: acceptLoss, withoutClaim: withoutClaim)
+        let result = try await outcome(of: request, client)
         let ending =
             switch result.stage {
             case .preview where result.lostBodies == nil:

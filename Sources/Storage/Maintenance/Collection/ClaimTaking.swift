@@ -6,16 +6,22 @@ package struct ClaimTaking: Sendable {
     private let lineages: OutsideLineages
     private let index: UInt64
     private let successor: OutsideID?
+    private var acceptsCopyOfBucket = false
 
     /// - Parameter name: must never be used again.
     package init(backup name: String, of lineages: OutsideLineages, at index: UInt64) {
         (self.name, self.lineages, self.index, successor) = (name, lineages, index, nil)
     }
 
-    /// - Parameter lineages: as they are in the snapshot file, before the fork.
-    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
+    /// - Parameter lineages: as they are before the fork.
+    package init(promotingTo successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
         name = OutsideClaim.name(ofCluster: successor)
         (self.lineages, self.index, self.successor) = (lineages, index, successor)
+    }
+
+    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
+        self.init(promotingTo: successor, of: lineages, at: index)
+        acceptsCopyOfBucket = true
     }
 
     /// In the state's own lineage.
@@ -37,9 +43,9 @@ package struct ClaimTaking: Sendable {
         }
     }
 
-    /// No round would see a backup's claim in a copy of the bucket. A restored cluster may well go on in one.
+    /// No round would see a claim in a copy of the bucket. A restored cluster may well go on in one.
     private func requireCollectorsBucket(_ store: String) -> OutsideSteps<Void> {
-        guard successor == nil, let stamp = lineages[store: store].stamp else { return .done(()) }
+        guard !acceptsCopyOfBucket, let stamp = lineages[store: store].stamp else { return .done(()) }
         let error = EngineError(.outsideStore, "the outside store \(store) is an outdated copy of the cluster's bucket")
         return stamp.isShown(in: lineages.own).then { $0 ? .done(()) : .refused(error) }
     }

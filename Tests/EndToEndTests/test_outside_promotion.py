@@ -1,0 +1,120 @@
+"""A promoted cluster keeps its outside bodies, whatever the old one does."""
+
+import pytest
+from support.admin import ask
+from support.cluster import wait_until
+from support.outside import place, stores_section
+from test_outside_collection import stores, wait_for_problem, write
+from test_sites import eventually, promote, promote_when_possible, reinstate, request, succeeds
+
+
+@pytest.fixture
+def start(own_sites, outside):
+    """Starts a voter in east and a learner in the given site, which collect after a second."""
+
+    def start(site):
+        extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+        cluster = own_sites({"east": 1}, standby={site: 1}, extra=extra, storage={"cache_bytes": 0}).start()
+        old, new = cluster.nodes
+        assert request(old, "PUT", "/far").status == 200
+        place(old, "far", "far")
+        return cluster, old, new
+
+    return start
+
+
+def remove_and_collect(old, outside):
+    old.cluster.wait_until_ready(nodes=[old.start()])
+    old.cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    later = write(old, outside, "later")
+    for key in ("shared", "later"):
+        assert request(old, "DELETE", f"/far/{key}").status == 204
+    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
+
+
+def test_a_promotion_of_a_node_without_a_site_claims_its_bodies_first(start, outside):
+    cluster, old, new = start("default")
+    write(old, outside, "shared")
+    wait_until(lambda: request(new, "HEAD", "/far/shared").status == 200, 60, new.log)
+    lineage = stores(old)["lineage"]
+    old.stop()
+    eventually(lambda: promote(new, "2"))
+    before = set(outside.keys("/claims/"))
+    with outside.proxy.fault("denied", "PUT", part=".accepted"):
+        assert "--without-claim" in promote(new, "2", "--accept-loss").err
+    assert set(outside.keys("/claims/")) == before
+    # Only the claim gets through, so the old cluster never hears of the promotion.
+    with outside.proxy.fault("denied", "PUT") as fault:
+        fault.takes = lambda request, _: request.method == "PUT" and f"/{lineage}/" not in request.target
+        promote_when_possible(new, "2")
+        new.stop()
+
+    remove_and_collect(old, outside)
+    cluster.wait_until_ready(nodes=[new.start()])
+    assert request(new, "GET", "/far/shared").status == 200
+
+
+def test_a_node_whose_bodies_were_deleted_after_its_removal_is_promoted_only_without_a_claim(start, outside):
+    _, old, new = start("default")
+    write(old, outside, "shared")
+    wait_until(lambda: request(new, "HEAD", "/far/shared").status == 200, 60, new.log)
+    new.stop()
+    old.stop()
+    remove_and_collect(old, outside)
+    wait_until(lambda: not outside.segments(), 60, lambda: stores(old))
+    old.stop()
+    new.start()
+    eventually(lambda: promote(new, "2"))
+    assert "may have deleted bodies" in promote(new, "2", "--accept-loss").err
+    succeeds(promote(new, "2", "--accept-loss", "--without-claim"))
+
+
+def test_a_promoted_site_that_was_removed_before_anyone_heard_of_it_keeps_its_bodies(start, outside):
+    cluster, old, new = start("west")
+    shared = write(old, outside, "shared")
+    wait_until(lambda: request(new, "HEAD", "/far/shared").status == 200, 60, new.log)
+    old.stop()
+    with outside.proxy.fault("denied", "PUT"):
+        promote_when_possible(new, "2")
+        new.stop()
+
+    remove_and_collect(old, outside)
+    assert set(shared) <= set(outside.segments())
+    wait_for_problem(old, "the claim abandoned-", "collector_waiting")
+
+    cluster.wait_until_ready(nodes=[new.start()])
+    assert request(new, "GET", "/far/shared").status == 200
+
+
+def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(start, outside):
+    cluster, old, new = start("west")
+    shared = write(old, outside, "early") + write(old, outside, "live")
+    wait_until(lambda: request(new, "HEAD", "/far/live").status == 200, 60, new.log)
+    first = old.status()["cluster_id"]
+    new.stop()
+    assert request(old, "DELETE", "/far/early").status == 204
+    old.stop()
+    with outside.proxy.fault("denied", "PUT", part="/claims/"):
+        promote_when_possible(new.start(), "2")
+        second = new.status()["cluster_id"]
+        new.kill()
+
+    succeeds(reinstate(old, second))
+    cluster.wait_until_ready(nodes=[old.start()])
+    wait_until(lambda: (old.status() or {}).get("epoch"), 60, old.status)
+    name = "abandoned-" + ask(old, "GET", "/claims")[1]["lineage"]
+    assert name in cluster.run("store", "claims", node=old)
+    cluster.run("metadata", "remove-node", "--id", 2, "--yes", node=old)
+    later = write(old, outside, "later")
+    for key in ("live", "later"):
+        assert request(old, "DELETE", f"/far/{key}").status == 204
+    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old))
+    assert set(shared) <= set(outside.segments())
+
+    old.stop()
+    succeeds(reinstate(new, first))
+    cluster.wait_until_ready(nodes=[new.start()])
+    for key in ("early", "live"):
+        assert request(new, "GET", f"/far/{key}").status == 200
+    cluster.run("store", "drop-claim", name, "--yes", node=new)
+    assert not outside.keys(name + ".")
