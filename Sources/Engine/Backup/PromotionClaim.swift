@@ -11,8 +11,8 @@ package struct PromotionClaim: Sendable {
     private let taking: ClaimTaking
     private let stores: [OutsideStoreRecord]
 
-    package init(of state: OutsideState, at index: UInt64, for successor: OutsideID) {
-        taking = ClaimTaking(promotingTo: successor, of: state.lineages, at: index)
+    package init(of state: OutsideState, at index: UInt64, committed: UInt64, for successor: OutsideID) {
+        taking = ClaimTaking(promotingTo: successor, of: state.lineages, at: index, committed: committed)
         stores = state.stores.filter { $0.live.count > 0 }
     }
 
@@ -20,6 +20,8 @@ package struct PromotionClaim: Sendable {
     package func take(_ settings: OutsideSettings, _ logger: Logger) async -> String? {
         var written: [String: any OutsideStore] = [:]
         for record in stores {
+            logger.notice(
+                "The promotion claims outside bodies", metadata: ["claim": "\(taking.name)", "store": "\(record.name)"])
             var obstacle: String? = "the outside store \(record.name) is not configured on this node"
             if let client = settings.stores.first(where: { $0.name == record.name })?.client {
                 let attempt = Task { await take(in: client, record) }
@@ -47,7 +49,10 @@ package struct PromotionClaim: Sendable {
             hasMarker = try await OutsideMarker.exists(record.id, in: client, named: record.name)
             guard hasMarker else { return ("\(store) is not this cluster's bucket; check its url, bucket and prefix", false) }
             if try await taking.steps(in: record.name).run(in: client, named: record.name) { return (nil, true) }
-            return ("another cluster has gone on without this node, and may have deleted bodies from \(store)", false)
+            return (
+                "another cluster has gone on without this node, and may have deleted bodies from \(store); prefer its nodes or a backup",
+                false
+            )
         } catch { return (Task.isCancelled ? "\(store) did not answer in time" : error.detail, hasMarker) }
     }
 }

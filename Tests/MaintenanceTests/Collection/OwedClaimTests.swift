@@ -78,6 +78,43 @@ struct OwedClaimTests {
         #expect(old.segmentCounts(copy) == [0])
     }
 
+    @Test("A founder's claim allows for a tail that the old cluster never committed", arguments: [false, true])
+    func uncommittedTail(isLate: Bool) throws {
+        let old = CollectingCluster()
+        let copy = old.put()
+        let taking = ClaimTaking(promotingTo: .unused(), of: old.state.lineages, at: old.index + 100, committed: old.index)
+        old.release(copy)
+        if isLate { try old.collect() }
+        #expect(try old.run(taking.steps(in: "far")) == !isLate)
+        #expect(try old.collect().problem == nil)
+        #expect(old.segmentCounts(copy) == [isLate ? 0 : 2])
+    }
+
+    @Test("A promoted cluster drops its range with the last inherited copy")
+    func rangeIsDropped() throws {
+        let old = CollectingCluster()
+        let copy = old.put()
+        let new = old.promoted()
+        let taking = ClaimTaking(
+            promotingTo: new.state.lineage, of: old.state.lineages, at: old.index, committed: old.index - 1)
+        #expect(try old.run(taking.steps(in: "far")))
+        new.release(copy)
+        try new.collect()
+        try new.drop(old.claimName)
+        for _ in 0..<2 { try new.collect() }
+        #expect(!new.bucket.keys.contains { $0.starts(with: OutsideClaim.prefix(of: old.state.lineage)) })
+    }
+
+    @Test("A range keeps an upload that only the other cluster may have completed")
+    func unfinished() throws {
+        let old = CollectingCluster()
+        let copy = old.put(isWhole: false)
+        old.win()
+        old.release(copy)
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [2])
+    }
+
     @Test("Owed claims are stored")
     func format() throws {
         let old = CollectingCluster()

@@ -245,6 +245,9 @@ extension Promoter {
 
     /// The old cluster may be running, remove the survivors as failed machines, and then delete what they need.
     private func claimOutsideBodies(for succession: Succession) async throws {
+        let isCovered = await onLoop { $0.replica.local.needsClaim(toRemove: succession.founder) }
+        if isCovered == true, succession.committed == succession.fork.index { return }
+        // The old cluster may or may not have committed the log's tail.
         let (copy, state) = try await replayOnCopy(through: succession.fork.index)
         let outside = try await blocking { node -> OutsideState? in
             let found = Result { try MetadataReader(copy.makeSnapshot(), tier: .all).outsideState() }
@@ -252,14 +255,13 @@ extension Promoter {
             try node.configuration.fileSystem.removeAll(node.configuration.statePaths.rehearsal)
             return try found.get()
         }
-        // The old cluster may or may not have committed the log's tail.
-        let isCovered = await onLoop { $0.replica.local.needsClaim(toRemove: succession.founder) }
         if isCovered == true, state.topology.claims(whenRemoving: succession.founder, at: state.version) { return }
         guard let outside else { return }
-        let claim = PromotionClaim(of: outside, at: succession.fork.index.rawValue, for: succession.lineage)
+        let claim = PromotionClaim(
+            of: outside, at: succession.fork.index.rawValue, committed: succession.committed.rawValue, for: succession.lineage)
         guard let obstacle = await claim.take(engine.outside.settings, node.logger) else { return }
         throw RaftNodeError.promotion(
-            "the bodies in outside stores cannot be claimed (\(obstacle)), so the other nodes could delete them. Correct that, or add --without-claim if those nodes are stopped for good"
+            "the bodies in outside stores cannot be claimed (\(obstacle)). Add --without-claim only if the other nodes, which could delete them, are stopped for good (docs/operations/lost-bodies.md)"
         )
     }
 }

@@ -56,8 +56,14 @@ struct Promoter: Sendable {
             }
             guard case .freeze(let nodes) = promotion.step else {
                 let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss, ageMilliseconds: age)
-                _ = try await ask(
-                    founder.node, to: skipsClaim ? .foundWithoutClaim : .found, promotion, reports, keeping: outcome.lastIndex)
+                do throws(PromotionRefusal) {
+                    let step: PromotionCall.Step = skipsClaim ? .foundWithoutClaim : .found
+                    _ = try await ask(founder.node, to: step, promotion, reports, keeping: outcome.lastIndex)
+                } catch {
+                    // A release without epochs hangs up on that step, and takes no claim in the other.
+                    guard skipsClaim, founder.version < .epochs, error == .busy(founder.node) else { throw error }
+                    _ = try await ask(founder.node, to: .found, promotion, reports, keeping: outcome.lastIndex)
+                }
                 return outcome
             }
             for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }

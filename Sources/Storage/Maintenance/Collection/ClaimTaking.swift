@@ -6,22 +6,23 @@ package struct ClaimTaking: Sendable {
     private let lineages: OutsideLineages
     private let index: UInt64
     private let successor: OutsideID?
-    private var acceptsCopyOfBucket = false
+    /// For a promotion: an index that the old cluster is known to have committed. Its later entries may differ from ours.
+    private var committed: UInt64?
 
     /// - Parameter name: must never be used again.
     package init(backup name: String, of lineages: OutsideLineages, at index: UInt64) {
         (self.name, self.lineages, self.index, successor) = (name, lineages, index, nil)
     }
 
-    /// - Parameter lineages: as they are before the fork.
-    package init(promotingTo successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
+    /// - Parameter lineages: as they are in the snapshot file, before the fork.
+    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
         name = OutsideClaim.name(ofCluster: successor)
         (self.lineages, self.index, self.successor) = (lineages, index, successor)
     }
 
-    package init(restoringAs successor: OutsideID, of lineages: OutsideLineages, at index: UInt64) {
-        self.init(promotingTo: successor, of: lineages, at: index)
-        acceptsCopyOfBucket = true
+    package init(promotingTo successor: OutsideID, of lineages: OutsideLineages, at index: UInt64, committed: UInt64) {
+        self.init(restoringAs: successor, of: lineages, at: index)
+        self.committed = committed
     }
 
     /// In the state's own lineage.
@@ -32,7 +33,9 @@ package struct ClaimTaking: Sendable {
     /// - Returns: false if copies of the state may have been deleted. The claim is removed from this store then.
     package func steps(in store: String) -> OutsideSteps<Bool> {
         let own = lineages.own
-        let claims = lineages[store: store].ancestorClaims(named: name, holder: claim.holder) + [claim]
+        let record = lineages[store: store]
+        let first = committed.map { max($0, record.horizon) } ?? index
+        let claims = record.ancestorClaims(named: name, holder: claim.holder) + [claim.reachingBack(to: first)]
         // A cluster made from the backup must see that the lineage has an owner, even before the owner's first round.
         let owning = StoreSteps.put(OutsideClaim(ownerOf: own).askedKey, unless: successor != nil)
         let taking = OutsideSteps<Bool>.each(claims[...], from: true) { isWhole, claim in
@@ -45,7 +48,7 @@ package struct ClaimTaking: Sendable {
 
     /// No round would see a claim in a copy of the bucket. A restored cluster may well go on in one.
     private func requireCollectorsBucket(_ store: String) -> OutsideSteps<Void> {
-        guard !acceptsCopyOfBucket, let stamp = lineages[store: store].stamp else { return .done(()) }
+        guard successor == nil || committed != nil, let stamp = lineages[store: store].stamp else { return .done(()) }
         let error = EngineError(.outsideStore, "the outside store \(store) is an outdated copy of the cluster's bucket")
         return stamp.isShown(in: lineages.own).then { $0 ? .done(()) : .refused(error) }
     }
@@ -70,12 +73,12 @@ extension OutsideClaim {
             // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage. Any other adopter
             // disregards the claims of its own descendants here, so those prove nothing.
             let isObeyed = survey.adopters.allSatisfy { heirs.contains($0) }
-            let vouchers = survey.claims.compactMap { $0.narrowed(to: index) }.filter {
+            let vouchers = survey.claims.filter { $0.firstIndex <= firstIndex }.compactMap { $0.narrowed(to: index) }.filter {
                 $0.isAccepted && (isObeyed || heirs.contains($0.holder))
             }
             // A voucher must be seen after it was registered.
             let isVouchedFor = !Set(survey.voucherKeys + registered).isDisjoint(with: vouchers.map(\.voucherKey))
-            if isVouchedFor || (isObeyed && survey.horizon <= index) { return .put(acceptedKey) { .done(true) } }
+            if isVouchedFor || (isObeyed && survey.horizon <= firstIndex) { return .put(acceptedKey) { .done(true) } }
             // A cluster's claim outlasts those of its backups, so one key serves them all.
             let lasting = vouchers.first { Self.cluster(named: $0.name) != nil }
             guard let key = (lasting ?? vouchers.first)?.voucherKey else { return .done(false) }

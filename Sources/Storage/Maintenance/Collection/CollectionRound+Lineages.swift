@@ -150,7 +150,11 @@ extension CollectionRound {
 
     private func leave(_ other: OtherLineage) -> OutsideSteps<Void> {
         let claim = OutsideClaim(name: clusterName, lineage: other.id, index: other.forkIndex, holder: lineage)
-        return StoreSteps.delete(claim.keys).then { _ in write(.forget, other.id, index: other.adoptionIndex) }
+        // A promotion may have claimed a range, whose start is only in the store.
+        return LineageSurvey.of(other.id).then { survey in
+            let ranges = survey.claims.filter { $0.name == claim.name && $0.holder != lineage }
+            return StoreSteps.delete(claim.keys + ranges.flatMap(\.keys))
+        }.then { _ in write(.forget, other.id, index: other.adoptionIndex) }
     }
 
     /// Takes this cluster's claims again if someone has dropped them, and reports it if that came too late.

@@ -118,7 +118,8 @@ package struct CollectionRound: Sendable {
 
     func reasonToStop(_ survey: LineageSurvey, _ record: CollectionRecord, applied: UInt64, births: [UInt64] = []) -> String? {
         if let adopter = survey.adopters.first { return "the cluster of lineage \(adopter) has adopted this cluster's lineage" }
-        let isAccountedFor = survey.rounds.allSatisfy(record.accounts) && survey.claims.allSatisfy { $0.index <= applied }
+        let isAccountedFor =
+            survey.rounds.allSatisfy(record.accounts) && survey.claims.allSatisfy { $0.committedIndex <= applied }
         if isAccountedFor, births.allSatisfy({ $0 <= applied }), !survey.hasConflict { return nil }
         return "this cluster's data directories have been cloned or rolled back"
     }
@@ -189,7 +190,7 @@ package struct CollectionRound: Sendable {
 
     private func isHeld(_ record: CopyRecord, _ progress: Progress) -> Bool {
         if record.isWhole, let shown = progress.shownHorizon, record.release > shown { return true }
-        if progress.claims.contains(where: { $0.holds(record) }) { return true }
+        if progress.claims.contains(where: { $0.holds(record) || $0.holdsUnfinished(record) }) { return true }
         return !progress.owned.contains(record.copy.lineage)
             && progress.others.contains { $0.id == record.copy.lineage && $0.phase != .inherited }
     }

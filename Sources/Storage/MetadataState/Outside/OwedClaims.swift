@@ -10,7 +10,23 @@ extension OutsideClaim {
     }
 
     /// Of the earliest state that is claimed. A range has no single holder, so it uses that field.
-    package var firstIndex: UInt64 { holder.high == 0 && name.starts(with: Self.abandonedPrefix) ? holder.low : index }
+    package var firstIndex: UInt64 {
+        guard holder.high == 0 else { return index }
+        return name.starts(with: Self.abandonedPrefix) || Self.cluster(named: name) ?? holder != holder ? holder.low : index
+    }
+
+    /// The owner's log must have got this far. A promoted cluster's range may end in entries that were never committed.
+    package var committedIndex: UInt64 { name.starts(with: Self.abandonedPrefix) ? index : firstIndex }
+
+    /// A cluster's claim, extended to the earlier states from that one on.
+    package func reachingBack(to first: UInt64) -> OutsideClaim {
+        first < index ? OutsideClaim(name: name, lineage: lineage, index: index, holder: OutsideID(high: 0, low: first)) : self
+    }
+
+    /// A range stands for a log that ends differently from the owner's, and may complete a copy that the owner has given up.
+    package func holdsUnfinished(_ record: CopyRecord) -> Bool {
+        firstIndex < index && record.copy.lineage == lineage && record.copy.birth <= index && firstIndex < record.release
+    }
 
     /// The same claim with an empty range. It stops an adopter, but holds nothing and vouches for nothing.
     package func preventingAdoption(of other: OutsideID) -> OutsideClaim {
