@@ -86,6 +86,7 @@ struct OwedClaimTests {
         old.release(copy)
         if isLate { try old.collect() }
         #expect(try old.run(taking.steps(in: "far")) == !isLate)
+        #expect(old.bucket.keys.count { $0.hasSuffix(taking.name + ".accepted") } == (isLate ? 0 : 2))
         #expect(try old.collect().problem == nil)
         #expect(old.segmentCounts(copy) == [isLate ? 0 : 2])
     }

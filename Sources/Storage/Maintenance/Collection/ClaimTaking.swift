@@ -35,7 +35,9 @@ package struct ClaimTaking: Sendable {
         let own = lineages.own
         let record = lineages[store: store]
         let first = committed.map { max($0, record.horizon) } ?? index
-        let claims = record.ancestorClaims(named: name, holder: claim.holder) + [claim.reachingBack(to: first)]
+        // A release without ranges reads only a range's end, so its start gets a claim too.
+        let start = first < index ? [OutsideClaim(name: name, lineage: own, index: first, holder: claim.holder)] : []
+        let claims = record.ancestorClaims(named: name, holder: claim.holder) + [claim.reachingBack(to: first)] + start
         // A cluster made from the backup must see that the lineage has an owner, even before the owner's first round.
         let owning = StoreSteps.put(OutsideClaim(ownerOf: own).askedKey, unless: successor != nil)
         let taking = OutsideSteps<Bool>.each(claims[...], from: true) { isWhole, claim in

@@ -152,7 +152,7 @@ extension CollectionRound {
         let claim = OutsideClaim(name: clusterName, lineage: other.id, index: other.forkIndex, holder: lineage)
         // A promotion may have claimed a range, whose start is only in the store.
         return LineageSurvey.of(other.id).then { survey in
-            let ranges = survey.claims.filter { $0.name == claim.name && $0.holder != lineage }
+            let ranges = survey.claims.filter { $0.name == claim.name && $0.stem != claim.stem }
             return StoreSteps.delete(claim.keys + ranges.flatMap(\.keys))
         }.then { _ in write(.forget, other.id, index: other.adoptionIndex) }
     }
