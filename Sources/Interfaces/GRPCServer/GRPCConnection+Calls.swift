@@ -112,13 +112,19 @@ extension GRPCConnection {
 
     // MARK: Responses
 
+    private func writeHeaders(of call: GRPCCall) {
+        write(.headers(.init(headers: Self.headers)), on: call.id)
+        // When the socket takes more, `NIOHTTP2Handler` lets DATA overtake queued headers that have not been flushed.
+        if unwritableSince != nil { context?.flush() }
+    }
+
     private func respond(to call: GRPCCall, _ message: GRPCEncodedMessage) {
         guard call.phase == .running else { return }
         call.phase = .ended
         server.counters.countCall(.ok)
         call.answerByteCount = message.bytes.readableBytes
         count(message, unsentOf: call)
-        write(.headers(.init(headers: Self.headers)), on: call.id)
+        writeHeaders(of: call)
         write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
         write(.headers(.init(headers: Self.trailers, endStream: true)), on: call.id)
         flushSoon()
@@ -135,7 +141,7 @@ extension GRPCConnection {
         var trailers = status?.trailers ?? Self.trailers
         if !call.hasHeaders {
             if status == nil {
-                write(.headers(.init(headers: Self.headers)), on: call.id)
+                writeHeaders(of: call)
             } else {
                 if status?.code == .unimplemented { trailers.add(name: "grpc-accept-encoding", value: "identity") }
                 let own = trailers
@@ -211,7 +217,7 @@ extension GRPCConnection {
         guard call.output.readableBytes > 0, call.phase == .running else { return }
         if !call.hasHeaders {
             call.hasHeaders = true
-            write(.headers(.init(headers: Self.headers)), on: call.id)
+            writeHeaders(of: call)
         }
         write(.data(.init(data: .byteBuffer(call.output))), on: call.id)
         call.output = ByteBuffer()

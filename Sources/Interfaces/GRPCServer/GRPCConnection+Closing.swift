@@ -14,18 +14,33 @@ extension GRPCConnection {
         case .open:
             phase = .leaving
             deadline = loop.deadline(after: server.timeouts.leaving)
-            write(.goAway(lastStreamID: .maxID, errorCode: .noError, opaqueData: nil))
+            writeFirstGoAway()
             write(.ping(Self.farewell, ack: false))
             flushSoon()
-            for call in Array(calls.values) where call.method?.isEndless == true { end(call, .stopping) }
+            endEndlessCalls()
         case .leaving, .left, .closed: break
         }
+    }
+
+    /// Bypasses `NIOHTTP2Handler`. After any GOAWAY that it knows of, a new call would fail the whole connection.
+    private func writeFirstGoAway() {
+        let (length, type, flags, stream): (UInt32, UInt32, UInt8, UInt32) = (8, 7, 0, 0)
+        var frame = ByteBuffer()
+        frame.writeMultipleIntegers(length << 8 | type, flags, stream)
+        frame.writeMultipleIntegers(Int32(HTTP2StreamID.maxID), UInt32(HTTP2ErrorCode.noError.networkCode))
+        let below = try? context?.pipeline.syncOperations.context(handlerType: NIOHTTP2Handler.self)
+        below?.writeAndFlush(NIOAny(frame), promise: nil)
+    }
+
+    private func endEndlessCalls() {
+        for call in Array(calls.values) where call.method?.isEndless == true { end(call, .stopping) }
     }
 
     func sendAway() { if phase == .open { leave() } }
 
     func receiveAnswer(to ping: HTTP2PingData) {
         guard ping == Self.farewell, phase == .leaving else { return }
+        endEndlessCalls()
         hasHeardFarewell = true
         if calls.isEmpty { sayGoodbye() }
     }

@@ -118,15 +118,26 @@ extension GRPCConnection {
 
     // MARK: Windows
 
+    /// Catches up when the socket takes more. Until then no window is refilled, because `NIOHTTP2Handler` would queue the update and go
+    /// on reporting the old size. It also fails a queued update if the client has ended the stream meanwhile.
+    func refillWindows() {
+        if let byteCount = lowWindowByteCount.take() { refillWindow(from: byteCount) }
+        for call in calls.values { refillWindow(of: call) }
+    }
+
     func refillWindow(from byteCount: Int) {
         guard byteCount <= Self.windowByteCount / 2, phase != .closed else { return }
+        guard unwritableSince == nil else {
+            lowWindowByteCount = byteCount
+            return
+        }
         write(.windowUpdate(windowSizeIncrement: Self.windowByteCount - byteCount))
         flushSoon()
     }
 
     /// Lets the client send more of a stream when half of what it may is used up, and all of a message that has begun.
     func refillWindow(of call: GRPCCall) {
-        guard let window = call.inputWindow, !call.hasInputEnded, call.phase != .ended else { return }
+        guard let window = call.inputWindow, !call.hasInputEnded, call.phase != .ended, unwritableSince == nil else { return }
         let streamWindow = server.limits.streamWindowByteCount
         let messageByteCount = call.input.nextByteCount ?? 0
         // It is refused when it is read.

@@ -59,6 +59,8 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     /// The socket takes no more, since then.
     var unwritableSince: NIODeadline?
     private var isReadHeld = false
+    /// What is left of the connection's window, if it is to be refilled when the socket takes more.
+    var lowWindowByteCount: Int?
     /// For the earliest deadline of a call whose handler is at work.
     var callTimer: (deadline: NIODeadline, task: Scheduled<Void>)?
 
@@ -130,6 +132,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
             isReadHeld = false
             context.read()
         }
+        if unwritableSince == nil { refillWindows() }
         context.fireChannelWritabilityChanged()
     }
 
@@ -157,10 +160,15 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Those of single streams are reported, too.
+        // A client's mistakes on single streams are reported, too.
         guard hasFailed || !(error is any NIOHTTP2Error) else { return }
         if hasFailed { loop.counters.violations.increment() }
-        loop.logger.debug("a connection failed", metadata: ["error": "\(error)"])
+        // `StreamError` is no `NIOHTTP2Error`. One of our frames was dropped, so a response could seem whole without being so.
+        if let dropped = error as? NIOHTTP2Errors.StreamError, phase != .left {
+            loop.logger.warning("cannot send a frame; closing the connection", metadata: ["error": "\(dropped.baseError)"])
+        } else {
+            loop.logger.debug("a connection failed", metadata: ["error": "\(error)"])
+        }
         context.close(promise: nil)
     }
 
