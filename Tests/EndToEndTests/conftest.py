@@ -19,7 +19,7 @@ import botocore.useragent
 import pytest
 
 import support.cluster
-from support import shared_ceph
+from support import post_mortem, shared_ceph
 from support.clients import make_client
 from support.cluster import ENVIRONMENT, Cluster
 from support.outside import OutsideBucket
@@ -49,6 +49,14 @@ def pytest_configure(config):
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node):
     node.workerinput["ceph_socket"] = node.config.stash[CEPH_SOCKET]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    report = yield
+    if report.failed:
+        report.sections.extend(post_mortem.sections())
+    return report
 
 
 def pytest_collectstart():

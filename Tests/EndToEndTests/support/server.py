@@ -10,6 +10,7 @@ import threading
 import time
 import urllib.parse
 import urllib.request
+import weakref
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BINARY = pathlib.Path(os.environ.get("RUSTFS_BINARY", ROOT / ".build" / "release" / "rustfs-metadata"))
@@ -20,6 +21,7 @@ USERS = {
     "bob": ("BOBACCESSKEY00000001", "bob-secret-key-000000000000000000000001"),
 }
 CANONICAL_IDS = {"alice": "a" * 64, "bob": "b" * 64}
+STARTED_SERVERS = weakref.WeakSet()
 
 
 def write_configuration(path, extra=""):
@@ -72,6 +74,7 @@ class Server:
             self.command(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, stdin=subprocess.DEVNULL, text=True,
             env=environment, errors="replace",
         )
+        STARTED_SERVERS.add(self)
         for stream, name in ((self.process.stdout, "out"), (self.process.stderr, "err")):
             threading.Thread(target=self._read, args=(stream, name, self._events), daemon=True).start()
         if wait:
