@@ -10,11 +10,11 @@ from test_sites import eventually, promote, promote_when_possible, reinstate, re
 
 @pytest.fixture
 def start(own_sites, outside):
-    """Starts a voter in east and a learner in the given site, which collect after a second."""
+    """Starts a voter, and a learner in the given site, which collect after a second."""
 
     def start(site):
         extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
-        cluster = own_sites({"east": 1}, standby={site: 1}, extra=extra, storage={"cache_bytes": 0}).start()
+        cluster = own_sites({"default" if site == "default" else "east": 1}, standby={site: 1}, extra=extra, storage={"cache_bytes": 0}).start()
         old, new = cluster.nodes
         assert request(old, "PUT", "/far").status == 200
         place(old, "far", "far")
