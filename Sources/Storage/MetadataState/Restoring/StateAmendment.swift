@@ -6,6 +6,14 @@ package enum StateAmendment: Sendable {
     case useFiles(BodyID)
     case useCopy(OutsideCopy, storeID: OutsideID)
     case markLost(StoredBody)
+    /// Makes the body of a live copy local, and queues it for that store unless it is on its way elsewhere.
+    case moveOutAgain(OutsideCopy)
+    /// The copy must not be live.
+    case forgetCopy(OutsideCopy)
+    /// The body must be local.
+    case cancelMove(BodyID)
+    /// Whatever is placed in the store becomes local. No copy, move or part task may name it any more.
+    case forgetStore(String)
     /// Implies `finishPartTasks`.
     case giveUp(LostObject)
     /// Afterwards the state names only the bodies that an object or an upload needs.
@@ -83,6 +91,13 @@ extension MetadataStateMachine {
             case .markLost(let body):
                 try relocate(body.id, to: nil, &writer)
                 try writer.update(KeySchema.lost(body.id)) { (length: inout UInt64?) in length = body.length }
+            case .moveOutAgain(let copy):
+                let isQueued = try queuedMove(of: copy.body, writer) != nil
+                try relocate(copy.body, to: nil, &writer)
+                if !isQueued { _ = try enqueue(copy.body, to: .store(copy.store), &writer, &effects) }
+            case .forgetCopy(let copy): try replaceRecord(of: copy, with: nil, &writer)
+            case .cancelMove(let id): try setMove(nil, of: id, &writer)
+            case .forgetStore(let name): try forgetStore(name, &writer)
             case .rewrap(let request):
                 try startMeter(in: request.bucket.name, &writer)
                 _ = try rewrapKey(request, &writer)
@@ -105,6 +120,32 @@ extension MetadataStateMachine {
             }
         } catch { throw Self.failure(error) }
         digest = writer.digest
+    }
+
+    private mutating func forgetStore(
+        _ name: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        let (places, claims) = (KeySchema.placementPrefix, KeySchema.notedClaims(in: name))
+        var (placements, notes) = ([BucketPlacement](), [[UInt8]]())
+        try writer.scan(KeySchema.system, from: places, to: KeySchema.past(places), BucketPlacement.decode) {
+            (_, stored) throws(ApplyStop) in
+            placements.append(stored.record)
+            return true
+        }
+        try writer.scan(KeySchema.system, from: claims, to: KeySchema.past(claims), OutsideClaim.decode) {
+            (key, _) throws(ApplyStop) in
+            notes.append(key)
+            return true
+        }
+        for var placement in placements {
+            if placement.place?.store == name { placement.place = .local }
+            if placement.job?.target.store == name { placement.job = nil }
+            let id = try bucket(BucketReference(name: placement.bucket, requiredOwner: nil), writer).id
+            try setPlacement(placement, of: id, &writer)
+        }
+        for key in notes { try writer.update(key) { (note: inout OutsideClaim?) in note = nil } }
+        if outside?.defaultPlace.store == name { outside?.defaultPlace = .local }
+        outside?.stores.removeAll { $0.name == name }
     }
 
     private mutating func relocate(

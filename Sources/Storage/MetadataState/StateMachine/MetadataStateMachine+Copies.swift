@@ -130,7 +130,7 @@ extension MetadataStateMachine {
         try replaceRecord(of: record.copy, with: record, &writer)
     }
 
-    private mutating func replaceRecord(
+    mutating func replaceRecord(
         of copy: OutsideCopy, with new: CopyRecord?, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         if let old = try setCounted(new, for: KeySchema.record(of: copy), &writer), let key = KeySchema.queueEntry(of: old) {
