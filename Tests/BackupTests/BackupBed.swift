@@ -114,6 +114,16 @@ final class BackupBed: Sendable {
         try await BackupRestore(to: target(name), outside: outside, fileSystem: fileSystem, logger: noLogger).run(file)
     }
 
+    func open(_ name: String) throws -> OpenedBackup { try OpenedBackup(opening: path(name), fileSystem: POSIXFileSystem()) }
+
+    @discardableResult
+    func restore(
+        _ file: OpenedBackup, base: OpenedBackup?, to name: String, skipsLost: Bool = false
+    ) async throws(BackupError) -> BackupFile {
+        try await BackupRestore(to: target(name), outside: outside, logger: noLogger).run(
+            file, base: base, skipsLost: skipsLost)
+    }
+
     /// A file with a bucket, two objects, and a body of 300 bytes.
     func makeSmallFile(_ name: String = "small.snap", withData: Bool = true) async throws -> String {
         let path = path(name)

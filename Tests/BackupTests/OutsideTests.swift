@@ -80,6 +80,66 @@ struct OutsideTests {
         }
     }
 
+    private func selfContained(_ path: String) -> BackupRequest {
+        var request = BackupRequest(path: path, withData: true)
+        request.isSelfContained = true
+        return request
+    }
+
+    @Test(
+        "A self-contained backup restores whatever has become of the store",
+        arguments: ["intact", "emptied", "down", "unconfigured"], [false, true])
+    func selfContainedRestore(fate: String, isHalfWayBack: Bool) async throws {
+        let bed = try makeBed()
+        let (path, bucket) = (bed.path("all.snap"), BackupBed.bucket.name)
+        let id = try await bed.withLocal("source") { engine in
+            let id = try await fill(engine)
+            if isHalfWayBack {
+                _ = try await engine.write(OutsideChange.place(bucket: bucket, .local, move: true))
+                while try await engine.write(OutsideChange.advanceJob(bucket: bucket)) == 1 {}
+                _ = try await engine.write(OutsideChange.beginReturn(id))
+            }
+            _ = try await engine.write(OutsideChange.placeDefault(.store("far")))
+            _ = try await engine.write(OutsideChange.place(bucket: bucket, .store("far"), move: true))
+            _ = try await engine.write(OutsideChange.noteClaim(OutsideClaim(ownerOf: .random()), store: "far", exists: true))
+            // Leaves a reservation.
+            _ = try await engine.storeBody(200_000, seed: 2)
+            let file = try await BackupExporter(engine.backupSource).create(selfContained(path))
+            #expect(file.header.outside?.claim == nil && !hasClaim)
+            return id
+        }
+        if fate == "emptied" { store.objects = [:] }
+        if fate == "down" { store.failure = OutsideStoreError(.failed, "it is down") }
+        let (target, keys) = (try fate == "unconfigured" ? BackupBed() : makeBed(), Set(store.objects.keys))
+        let restored = try await target.restore(path, to: "restored")
+        #expect(restored.findings.storeNotices.count == 1 && Set(store.objects.keys) == keys)
+        try await target.withLocal("restored") { engine in
+            try await engine.expect(content, at: "far")
+            let reader = MetadataReader(try await engine.view(.eventual).snapshot, tier: .all)
+            let (state, move) = (try reader.outsideState(), try reader.move(of: id))
+            #expect(state?.neededStores == (fate == "intact" ? ["far"] : []))
+            #expect(move?.target.store == (fate == "intact" && !isHalfWayBack ? "far" : nil))
+            try await engine.put("new", .stored(try await engine.storeBody(200_000, seed: 3)))
+            _ = try await engine.createSnapshot(to: bed.path("again.snap"), withData: true)
+        }
+    }
+
+    @Test("A self-contained backup fails on a lost segment, or lists its object")
+    func lostSegment() async throws {
+        let bed = try makeBed()
+        try await bed.withLocal("source") { engine in
+            _ = try await fill(engine)
+            store.objects = store.objects.filter { !$0.key.contains("/bodies/") }
+            let exporter = BackupExporter(engine.backupSource)
+            var request = selfContained(bed.path("rest.snap"))
+            let error = await failure { () throws(BackupError) in _ = try await exporter.create(request) }
+            #expect(error?.description.contains("--skip-lost") == true && !hasClaim)
+            request.skipsLost = true
+            let file = try await exporter.create(request)
+            #expect(file.lost.map { "\($0.key)" } == ["far"])
+        }
+    }
+
     @Test("A header cannot name a cluster's claim, which deleting the file would drop")
     func foreignClaim() async throws {
         let bed = try makeBed()

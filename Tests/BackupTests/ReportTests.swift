@@ -20,10 +20,10 @@ struct ReportTests {
         #expect(report.storeFiles == file.header.files.count && report.storeBytes == file.header.storeByteCount)
         #expect(report.clusterId == nil && report.clusterVersion == nil && report.term == nil)
         let names = report.lines.map { String($0.prefix { $0 != " " }) }
-        #expect(names == ["file", "id", "created", "of", "index", "digest", "content", "bodies", "store", "checked"])
+        #expect(names == ["file", "id", "created", "of", "index", "digest", "content", "bodies", "kind", "store", "checked"])
         #expect(report.lines[3] == "of        a single node")
         #expect(report.lines[7] == "bodies    1 (300 bytes), in the file")
-        #expect(report.lines[9] == "checked   " + (isQuick ? "beginning and end only" : "all checksums match"))
+        #expect(report.lines[10] == "checked   " + (isQuick ? "beginning and end only" : "all checksums match"))
     }
 
     @Test("Of a cluster's state it names the cluster and the term; bodies that are not in the file are called so")

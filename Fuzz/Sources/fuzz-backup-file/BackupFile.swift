@@ -74,5 +74,5 @@ private func walk(_ opened: OpenedBackup, hasBodies: Bool) throws(BackupError) {
         precondition(byteCount == expected, "a section has its length")
     }
     precondition(files == opened.header.files, "each file of the store is read")
-    precondition(bodyCount == (hasBodies ? opened.header.figures.bodies : 0), "each body is read, where there are any")
+    precondition(bodyCount == (hasBodies ? opened.header.bodyCount : 0), "each body is read, where there are any")
 }

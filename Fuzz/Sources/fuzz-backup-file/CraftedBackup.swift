@@ -43,7 +43,7 @@ struct CraftedBackup {
                 bytes.appendLittleEndian(Self.checksum(content[...]))
             }
             stateByteCount = bytes.count
-            if header.hasBodies { appendBodies(header.figures.bodies) }
+            appendBodies(header.bodyCount)
         } else {
             bytes += rest
         }

@@ -35,3 +35,16 @@ package struct BackupEnd: Hashable, Sendable {
         digest = UInt128(bytes.uint64(at: 24)) << 64 | UInt128(bytes.uint64(at: 16))
     }
 }
+
+/// Computes the end from the bytes before it.
+struct BackupDigest: Sendable {
+    private(set) var byteCount: UInt64 = 0
+    private var hash = SipHash128(key: BackupFormat.digestKey)
+
+    mutating func update(_ bytes: ArraySlice<UInt8>) {
+        unsafe bytes.withUnsafeBytes { unsafe hash.update($0) }
+        byteCount += UInt64(bytes.count)
+    }
+
+    var end: BackupEnd { BackupEnd(fileByteCount: byteCount + UInt64(BackupFormat.endByteCount), digest: hash.value) }
+}

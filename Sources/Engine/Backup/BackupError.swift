@@ -19,6 +19,8 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     case cutShort(path: String, byteCount: UInt64, expected: UInt64?)
     /// It is not what was written.
     case damaged(path: String, reason: String)
+    /// A differential backup lacks its base or has another one, or a file cannot be a base.
+    case wrongBase(reason: String)
 
     // Making one.
 
@@ -56,6 +58,8 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
 
     // Anywhere.
 
+    /// A sink or a feed has failed.
+    case transfer(reason: String)
     /// An outside store is not configured, is a different one, or does not answer.
     case outsideStore(reason: String)
     /// The collector's horizon has passed the state, and no claim has kept its bodies.
@@ -70,10 +74,10 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     package var isOfFile: Bool {
         switch self {
         case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies, .collected, .absent,
-            .tooManyLost:
+            .tooManyLost, .wrongBase:
             true
         case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
-            .store, .stopped, .nowhereToUnpack, .outsideStore, .keyless, .cluster:
+            .store, .stopped, .nowhereToUnpack, .outsideStore, .keyless, .cluster, .transfer:
             false
         }
     }
@@ -134,7 +138,8 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
             return
                 "a restore into \(directory) was interrupted (\(marker) exists), so its contents are incomplete. Empty the directory and restore again."
         case .inUse(let error): return "\(error). Stop it first, or choose another directory."
-        case .bodyStore(let reason), .outsideStore(let reason): return "\(reason)."
+        case .bodyStore(let reason), .outsideStore(let reason), .wrongBase(let reason), .transfer(let reason):
+            return reason.last == "." ? reason : "\(reason)."
         case .collected(let store):
             return
                 "the snapshot's bodies may have been deleted from the outside store \(store): the collector's horizon has passed this state, and no claim protects it. Pass --without-claim: a restore of that file uses the bodies that still exist."

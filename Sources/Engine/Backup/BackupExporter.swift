@@ -1,26 +1,29 @@
 import BodyIdentity
-import Checksum
 import Engines
 import FileAccess
 import Glibc
 package import Logging
 import MetadataState
 import NIOPosix
-import ObjectDataStore
 import Synchronization
 
-/// Writes an engine's state to files, one at a time, beside whatever else the engine does.
+/// Writes an engine's state to files or streams, one at a time, beside whatever else the engine does.
 ///
 /// ```
 ///   checkpoint (links) ─► claim ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
 /// ```
 ///
 /// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority.
+/// A stream is not read back. It gets its end last, when nothing else can fail.
 /// Bodies that belong in the file are kept until they are copied, whatever is deleted meanwhile.
 /// A failure leaves nothing; a crash may leave `<path>.….partial` and a claim, which can be removed.
 package final class BackupExporter: Sendable {
-    /// Bytes that are written at once: what else the disk is asked for meanwhile waits for no more. A multiple of a body's block.
-    private static let chunkByteCount = 2 * BodyFormat.blockByteCount
+    private enum Destination: Sendable {
+        case file(directory: String)
+        case stream(BackupSink)
+
+        var sink: BackupSink? { if case .stream(let sink) = self { sink } else { nil } }
+    }
 
     private struct State {
         var progress: BackupProgress?
@@ -57,19 +60,26 @@ package final class BackupExporter: Sendable {
 
     /// Begins to make a backup, if the path will do.
     ///
+    /// - Parameter sink: takes the backup in place of a file.
     /// - Throws: `.badPath`, `.exists`, `.busy`, `.fileSystem`, `.stopped`.
     @discardableResult
-    package func start(_ request: BackupRequest) async throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
+    package func start(
+        _ request: BackupRequest, sink: BackupSink? = nil
+    ) async throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
         let fileSystem = source.fileSystem
         let threads = NIOThreadPool(numberOfThreads: 1)
         threads.start()
         do throws(BackupError) {
-            let directory = try await BackupError.blocking(on: threads) { () throws(BackupError) in
+            let destination = try await BackupError.blocking(on: threads) { () throws(BackupError) -> Destination in
                 // Of this thread alone, on Linux.
                 _ = setpriority(Int32(PRIO_PROCESS.rawValue), 0, 10)
-                return try Self.check(request.path, fileSystem)
+                if let sink { return .stream(sink) }
+                return .file(directory: try Self.check(request.path, fileSystem))
             }
-            return try begin(request, in: directory, threads)
+            var implied = request
+            if request.base?.isSelfContained == true { implied.isSelfContained = true }
+            if implied.isSelfContained || request.base != nil { implied.withData = true }
+            return try begin(implied, to: destination, threads)
         } catch {
             try? await threads.shutdownGracefully()
             throw error
@@ -87,14 +97,14 @@ package final class BackupExporter: Sendable {
     }
 
     private func begin(
-        _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
+        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
     ) throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
         try state.withLock { state throws(BackupError) in
             if state.isClosed { throw .stopped }
             if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.request.path) }
-            state.progress = BackupProgress(request)
+            state.progress = BackupProgress(request, isStreamed: destination.sink != nil)
             let task = Task { [self] in
-                let result = await run(request, in: directory, threads)
+                let result = await run(request, to: destination, threads)
                 try? await threads.shutdownGracefully()
                 return result
             }
@@ -130,13 +140,13 @@ package final class BackupExporter: Sendable {
     // MARK: One export
 
     private func run(
-        _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
+        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
     ) async -> Result<BackupFile, BackupError> {
         logger.info(
             "Writing a snapshot file", metadata: ["path": "\(request.path)", "with_data": "\(request.withData)"])
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) {
-            result = .success(try await export(request, in: directory, threads))
+            result = .success(try await export(request, to: destination, threads))
         } catch { result = .failure(error) }
         report(result, request)
         return result
@@ -177,7 +187,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func export(
-        _ request: BackupRequest, in directory: String, _ threads: NIOThreadPool
+        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         var (exported, reservation) = try await makeCheckpoint(request, threads)
         defer { source.bodies.lifetimes.unreserve(reservation, through: nil) }
@@ -187,10 +197,12 @@ package final class BackupExporter: Sendable {
             let (snapshot, created) = (exported.snapshot, clock())
             claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) -> StateClaim? in
                 guard let outside = source.outside, !request.skipsClaim else { return nil }
-                return try StateClaim.of(snapshot, created: created, outside.settings)
+                let node: UInt64? = request.isSelfContained ? source.bodies.makeBodyID().origin >> 48 : nil
+                return try StateClaim.of(snapshot, created: created, whileRunningOn: node, outside.settings)
             }
             let skipsLost = request.withData && request.skipsLost
             let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
+            await claim?.dropLeftovers(logger)
             var lost: [LostObject] = []
             let bodies = skipsLost ? try await lostBodies(of: exported, in: lostStores, request, threads) : []
             if !bodies.isEmpty {
@@ -198,7 +210,8 @@ package final class BackupExporter: Sendable {
                     try exported.givingUp(bodies)
                 }
             }
-            var file = try await write(exported, request, reservation, claim: claim?.name, in: directory, threads)
+            let lasting = request.isSelfContained ? nil : claim?.name
+            var file = try await write(exported, request, reservation, claim: lasting, to: destination, threads)
             file.lost = lost
             result = .success(file)
         } catch { result = .failure(error) }
@@ -208,7 +221,10 @@ package final class BackupExporter: Sendable {
             claim?.note(in: outside)
         }
         _ = await threads.runBlocking { [exported] in exported.remove() }
-        return try result.get()
+        let file = try result.get()
+        // The claim stays even if this fails, because the receiver may have got the whole backup.
+        if let sink = destination.sink { try await BackupEncoder.send(file.end.encode(), to: sink) }
+        return file
     }
 
     /// No body is deleted from before the checkpoint until those that belong in the file are reserved.
@@ -237,9 +253,15 @@ package final class BackupExporter: Sendable {
         var lost = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             try StoredReferences.ids(inStores: lostStores, of: exported.snapshot)
         }
-        try await forEachBody(of: exported, threads) { body async throws(BackupError) in
+        if request.isSelfContained {
+            var inBase = BodyInventory.Cursor(request.base?.inventory)
+            for id in lost.sorted() where inBase.contains(id) { lost.remove(id) }
+        }
+        try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
+            if lost.contains(body.id) { return }
             do throws(BackupError) {
-                try await source.read(body, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
+                try await source.read(body, from: copy, chunkByteCount: BackupEncoder.chunkByteCount) {
+                    bytes, _ async throws(BackupError) in
                     try await pace.spendOrStop(bytes.count)
                 }
             } catch {
@@ -265,13 +287,15 @@ package final class BackupExporter: Sendable {
     }
 
     private func write(
-        _ exported: ExportedState, _ request: BackupRequest, _ reservation: Int, claim: String?, in directory: String,
+        _ exported: ExportedState, _ request: BackupRequest, _ reservation: Int, claim: String?, to destination: Destination,
         _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         let (source, program, created) = (source, program, clock())
         let header = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             let header = try exported.makeHeader(request, source, program: program, created: created, claim: claim)
-            try BackupError.requireSpace(header.fileByteCount, at: directory, source.fileSystem)
+            if case .file(let directory) = destination {
+                try BackupError.requireSpace(header.fileByteCount, at: directory, source.fileSystem)
+            }
             return header
         }
         change { progress in
@@ -280,98 +304,56 @@ package final class BackupExporter: Sendable {
             progress.omittedBodyCount = header.hasBodies ? 0 : header.figures.bodies
         }
         try await checking(exported, threads) { () throws(BackupError) in try exported.snapshot.requireConsistency() }
-        let writer = try await BackupError.blocking(on: threads) { () throws(BackupError) in
-            try BackupWriter(request.path, in: directory, fileSystem: source.fileSystem)
+        let target = try await BackupError.blocking(on: threads) { () throws(BackupError) -> BackupEncoder.Target in
+            switch destination {
+            case .file(let directory):
+                return .file(try BackupWriter(request.path, in: directory, fileSystem: source.fileSystem))
+            case .stream(let sink): return .stream(sink)
+            }
+        }
+        let encoder = BackupEncoder(to: target, from: source, pace: ByteRateLimiter(request), threads: threads) {
+            [self] byteCount in change { $0.writtenByteCount = byteCount }
         }
         do throws(BackupError) {
-            try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.write(header.encode()) }
-            let pace = ByteRateLimiter(request)
-            for file in header.files { try await copy(file, of: exported, to: writer, pace, threads) }
+            try await encoder.writeState(header, in: exported.directory)
             if header.hasBodies {
-                try await forEachBody(of: exported, threads) { body async throws(BackupError) in
-                    try await copy(body, to: writer, pace, threads)
+                try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
+                    try await encoder.write(body, from: copy)
                     source.bodies.lifetimes.unreserve(reservation, through: body.id)
                 }
             }
-            return try await checking(exported, threads) { [self] () throws(BackupError) in
-                // The store in the file has the checksums of the checkpoint, whose records were checked above.
-                let end = try writer.finish { written throws(BackupError) in
-                    try written.verify(against: exported.snapshot) { state.withLock { $0.isClosed } }
+            if case .file(let writer) = target {
+                try await checking(exported, threads) { [self] () throws(BackupError) in
+                    try writer.write(encoder.end.encode())
+                    // The store in the file has the checksums of the checkpoint, whose records were checked above.
+                    try writer.finish { written throws(BackupError) in
+                        try written.verify(against: exported.snapshot) { state.withLock { $0.isClosed } }
+                    }
                 }
-                return BackupFile(header, end, path: request.path)
             }
+            return BackupFile(header, encoder.end, path: request.path)
         } catch {
-            _ = await threads.runBlocking { writer.abandon() }
+            if case .file(let writer) = target { _ = await threads.runBlocking { writer.abandon() } }
             throw error
         }
     }
 
-    private func copy(
-        _ file: BackupHeader.StoreFile, of exported: ExportedState, to writer: BackupWriter, _ pace: ByteRateLimiter,
-        _ threads: NIOThreadPool
-    ) async throws(BackupError) {
-        let path = "\(exported.directory)/\(file.name)"
-        let fileSystem = source.fileSystem
-        let opened = try await BackupError.blocking(on: threads) { () throws(BackupError) in
-            try BackupError.files { () throws(FileSystemError) in try fileSystem.open(path, .read) }
-        }
-        var (done, checksum): (UInt64, UInt32) = (0, 0)
-        while done < file.byteCount {
-            let (place, seed) = (done, checksum)
-            let count = Int(min(file.byteCount - done, UInt64(Self.chunkByteCount)))
-            checksum = try await BackupError.blocking(on: threads) { () throws(BackupError) in
-                let bytes = try BackupError.files { () throws(FileSystemError) in
-                    try opened.readBytes(at: place, byteCount: count)
-                }
-                guard bytes.count == count else { throw BackupError.damaged(path: path, reason: "it was truncated") }
-                try writer.write(bytes)
-                return unsafe bytes.withUnsafeBytes { unsafe CRC32C.checksum($0, seed: seed) }
-            }
-            done += UInt64(count)
-            try await written(count, writer, pace)
-        }
-        let sum = checksum
-        try await BackupError.blocking(on: threads) { () throws(BackupError) in
-            var bytes: [UInt8] = []
-            bytes.appendLittleEndian(sum)
-            try writer.write(bytes)
-        }
-    }
-
+    /// Visits the bodies that belong in the file.
     private func forEachBody(
-        of exported: ExportedState, _ threads: NIOThreadPool, _ visit: (StoredBody) async throws(BackupError) -> Void
+        of exported: ExportedState, _ request: BackupRequest, _ threads: NIOThreadPool,
+        _ visit: (StoredBody, OutsideCopy?) async throws(BackupError) -> Void
     ) async throws(BackupError) {
+        var selection = BodySelection(isSelfContained: request.isSelfContained, base: request.base)
         var last: BodyID?
-        while true {
-            let after = last
-            let page = try await BackupError.blocking(on: threads) { () throws(BackupError) in try exported.bodies(after: after)
+        repeat {
+            if Task.isCancelled { throw .stopped }
+            let page = try await BackupError.blocking(on: threads) { [last] () throws(BackupError) in
+                try StoredReferences.page(of: exported.snapshot, after: last, countMax: ExportedState.pageCount)
             }
-            if page.isEmpty { return }
-            for body in page { try await visit(body) }
+            for (id, reference) in page where selection.includes(id, reference) {
+                try await visit(StoredBody(id: id, length: reference.length), reference.copy)
+            }
             last = page.last?.id
-        }
-    }
-
-    private func copy(
-        _ body: StoredBody, to writer: BackupWriter, _ pace: ByteRateLimiter, _ threads: NIOThreadPool
-    ) async throws(BackupError) {
-        try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.writeHead(of: body) }
-        var blockChecksums: [UInt32] = []
-        try await source.read(body, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
-            let first = UInt64(blockChecksums.count)
-            blockChecksums += try await BackupError.blocking(on: threads) { () throws(BackupError) in
-                try writer.write(bytes)
-                return BodyFormat.blockChecksums(bytes, id: body.id, firstBlock: first)
-            }
-            try await written(bytes.count, writer, pace)
-        }
-        let checksums = blockChecksums
-        try await BackupError.blocking(on: threads) { () throws(BackupError) in try writer.writeChecksums(checksums) }
-    }
-
-    private func written(_ byteCount: Int, _ writer: BackupWriter, _ pace: ByteRateLimiter) async throws(BackupError) {
-        let offset = writer.offset
-        change { $0.writtenByteCount = offset }
-        try await pace.spendOrStop(byteCount)
+        } while last != nil
     }
 }

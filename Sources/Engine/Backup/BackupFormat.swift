@@ -1,13 +1,16 @@
 import Checksum
 import MetadataState
+import ObjectDataStore
 
 /// The layout of a backup file (`.snap`). Drawn and argued in docs/formats/backup.md, which a test compares with this.
 ///
 ///     header │ each store file, its CRC32C │ each body: head, content, blocks' checksums, their CRC32C │ end
 package enum BackupFormat {
-    package static let version: UInt32 = 3
+    package static let version: UInt32 = 4
     /// The first version whose header has a `BackupOutside`. Files without one keep an earlier version.
     static let outsideVersion: UInt32 = 3
+    /// The same for `BackupContents`.
+    static let contentsVersion: UInt32 = 4
     /// The newest cluster version whose records this build reads, and so the version of a single node's state.
     package static let stateVersionMax: UInt32 = ClusterVersion.newest.rawValue
     /// The newest state that is written as version 1. Readers of that version never look at the version of the state.
@@ -30,6 +33,11 @@ package enum BackupFormat {
 
     /// "rustfs-snapshot1" is not secret: it only separates this use of the hash from others.
     static let digestKey = SipHash128.Key(k0: 0x7275_7374_6673_2d73, k1: 0x6e61_7073_686f_7431)
+
+    /// With its head and its checksums.
+    static func framedByteCount(ofBody length: UInt64) -> UInt64 {
+        UInt64(bodyHeadByteCount) + length + UInt64(checksumByteCount) * (BodyFormat.blockCount(length: length) + 1)
+    }
 
     static func checksum(_ bytes: [UInt8]) -> UInt32 { unsafe bytes.withUnsafeBytes { unsafe CRC32C.checksum($0) } }
 }

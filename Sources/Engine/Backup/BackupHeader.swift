@@ -49,10 +49,12 @@ package struct BackupHeader: Hashable, Sendable {
     /// Sorted by name, each once.
     package var files: [StoreFile]
     package var outside: BackupOutside?
+    package var contents: BackupContents?
 
     package init(
         created: UInt64, program: String, cluster: Cluster?, schemaVersion: UInt32, index: UInt64, digest: StateDigest,
-        figures: BackupFigures, hasBodies: Bool, files: [StoreFile], outside: BackupOutside? = nil
+        figures: BackupFigures, hasBodies: Bool, files: [StoreFile], outside: BackupOutside? = nil,
+        contents: BackupContents? = nil
     ) {
         self.created = created
         self.program = program
@@ -65,11 +67,11 @@ package struct BackupHeader: Hashable, Sendable {
         self.hasBodies = hasBodies
         self.files = files
         self.outside = outside
+        self.contents = contents
         fileByteCount = 0
         let storeByteCount = files.reduce(UInt64(0)) { $0 + $1.byteCount + UInt64(BackupFormat.checksumByteCount) }
-        fileByteCount =
-            UInt64(encode().count) + storeByteCount + (hasBodies ? figures.framedBodyByteCount : 0)
-            + UInt64(BackupFormat.endByteCount)
+        let bodyByteCount = contents?.framedByteCount ?? (hasBodies ? figures.framedBodyByteCount : 0)
+        fileByteCount = UInt64(encode().count + BackupFormat.endByteCount) + storeByteCount + bodyByteCount
     }
 
     /// Bytes of the store's files.
@@ -79,6 +81,7 @@ package struct BackupHeader: Hashable, Sendable {
     package var stateVersion: UInt32 { cluster?.version ?? singleNodeVersion }
 
     package var formatVersion: UInt32 {
+        if contents != nil { return BackupFormat.contentsVersion }
         if outside != nil { return BackupFormat.outsideVersion }
         return stateVersion > BackupFormat.stateVersionMaxInVersion1 ? 2 : 1
     }
@@ -110,6 +113,10 @@ package struct BackupHeader: Hashable, Sendable {
             bytes.append(UInt8(name.count))
             bytes.append(contentsOf: name)
             bytes.appendLittleEndian(file.byteCount)
+        }
+        if let contents {
+            contents.append(to: &bytes)
+            bytes.append(outside == nil ? 0 : 1)
         }
         outside?.append(to: &bytes)
         let byteCount = UInt32(bytes.count + BackupFormat.checksumByteCount)
@@ -145,7 +152,13 @@ package struct BackupHeader: Hashable, Sendable {
         let programByteCount = Int(try reader.readUInt8(span))
         program = try reader.readString(programByteCount, span)
         files = try Self.readFiles(&reader, span)
-        if version >= BackupFormat.outsideVersion { outside = try BackupOutside(&reader, span) }
+        var hasOutside = version == BackupFormat.outsideVersion
+        if version == BackupFormat.contentsVersion {
+            guard hasBodies else { throw RecordDamage("header", "it lists bodies but is marked as having none") }
+            contents = try BackupContents(&reader, span)
+            hasOutside = try Self.readFlag(&reader, span)
+        }
+        if hasOutside { outside = try BackupOutside(&reader, span) }
         _ = try reader.skip(BackupFormat.checksumByteCount, span)
         try reader.expectEnd(span)
         guard self == Self(copying: self) else { throw RecordDamage("header", "its sizes contradict one another") }
@@ -156,11 +169,11 @@ package struct BackupHeader: Hashable, Sendable {
         self.init(
             created: other.created, program: other.program, cluster: other.cluster, schemaVersion: other.schemaVersion,
             index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files,
-            outside: other.outside)
+            outside: other.outside, contents: other.contents)
         singleNodeVersion = other.singleNodeVersion
     }
 
-    private static func readFlag(_ reader: inout RecordReader, _ span: RawSpan) throws(RecordDamage) -> Bool {
+    static func readFlag(_ reader: inout RecordReader, _ span: RawSpan) throws(RecordDamage) -> Bool {
         switch try reader.readUInt8(span) {
         case 0: return false
         case 1: return true

@@ -3,10 +3,14 @@ package import MetadataState
 
 /// What is asked of a `BackupExporter`.
 package struct BackupRequest: Hashable, Sendable {
-    /// Absolute; its directory exists, it ends with `.snap`, and there is no such file.
+    /// Absolute; its directory exists, it ends with `.snap`, and there is no such file. For a stream, it is only a name.
     package var path: String
     /// The bodies above the inline size, too, except those in outside stores.
     package var withData: Bool
+    /// Includes the bodies in outside stores, and leaves no claim. It implies `withData`.
+    package var isSelfContained = false
+    /// Leaves out the bodies that this full backup has. It implies `withData`, and `isSelfContained` if the base is.
+    package var base: BackupBase?
     /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
     package var skipsLost = false
     /// Works while an outside store is down, but the file is usable only until the horizon passes it.
@@ -29,6 +33,7 @@ package struct BackupProgress: Sendable {
     }
 
     package var request: BackupRequest
+    package let isStreamed: Bool
     package var state = State.running
     /// The last operation in it; nil: not known yet.
     package var index: UInt64?
@@ -42,7 +47,7 @@ package struct BackupProgress: Sendable {
     /// The file's claim on outside bodies, once the backup is done.
     package var claim: String?
 
-    init(_ request: BackupRequest) { self.request = request }
+    init(_ request: BackupRequest, isStreamed: Bool) { (self.request, self.isStreamed) = (request, isStreamed) }
 }
 
 extension ByteRateLimiter {

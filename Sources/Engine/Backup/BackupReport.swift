@@ -1,3 +1,4 @@
+import Checksum
 package import FileAccess
 import Foundation
 import MetadataState
@@ -11,6 +12,12 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         package let id: String
         package let bodies: UInt64
         package let bodyBytes: UInt64
+    }
+
+    package struct Base: Encodable, Hashable, Sendable {
+        package let fingerprint: String
+        package let created: String
+        package let index: UInt64
     }
 
     private static let nameWidth = 10
@@ -38,7 +45,13 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     package let bodies: UInt64
     package let bodyBytes: UInt64
     package let withData: Bool
-    /// The stores that a restore needs. Nil if there are none, as are the next two.
+    package let selfContained: Bool
+    package let bodiesInFile: UInt64
+    /// Nil if the file cannot be the base of a differential backup.
+    package let fingerprint: String?
+    /// Nil unless the backup is differential.
+    package let base: Base?
+    /// The stores that the state uses. Nil if there are none, as are the next two.
     package let outsideStores: [OutsideStore]?
     package let lineage: String?
     package let claim: String?
@@ -53,7 +66,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         id = file.end.id
         formatVersion = header.formatVersion
         bytes = header.fileByteCount
-        created = Date(timeIntervalSince1970: Double(header.created) / 1000).formatted(.iso8601)
+        created = Self.date(header.created)
         program = header.program
         clusterId = header.cluster.map { "\($0.id)" }
         clusterVersion = header.cluster?.version
@@ -68,6 +81,12 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         bodies = header.figures.bodies
         bodyBytes = header.figures.bodyBytes
         withData = header.hasBodies
+        selfContained = header.isSelfContained
+        bodiesInFile = header.bodyCount
+        fingerprint = header.obstacleAsBase == nil ? header.fingerprint.hexadecimal : nil
+        base = header.base.map {
+            Base(fingerprint: $0.fingerprint.hexadecimal, created: Self.date($0.created), index: $0.index)
+        }
         outsideStores = header.outside?.stores.map {
             OutsideStore(name: $0.name, id: "\($0.id)", bodies: $0.bodies.count, bodyBytes: $0.bodies.bytes)
         }
@@ -101,11 +120,15 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         self.init(opened.summary, isVerified: !isQuick)
     }
 
+    static func date(_ milliseconds: UInt64) -> String {
+        Date(timeIntervalSince1970: Double(milliseconds) / 1000).formatted(.iso8601)
+    }
+
     /// For people: a name and what it is on each line.
     package var lines: [String] {
         let origin = clusterId.map { "cluster \($0) (version \(clusterVersion ?? 0))" } ?? "a single node"
         let term = term.map { " of term \($0)" } ?? ""
-        let place = withData ? "in the file" : "not in the file"
+        let place = withData ? (base == nil ? "in the file" : "in the file or its base") : "not in the file"
         var rows: [(String, String)] = [
             ("file", "\(path), \(bytes) bytes, format \(formatVersion)"),
             ("id", id),
@@ -118,11 +141,21 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         ]
         for store in outsideStores ?? [] {
             let count = store.bodies == 1 ? "1 body" : "\(store.bodies) bodies"
-            rows.append(("outside", "\(count) (\(store.bodyBytes) bytes) in \(store.name), not in the file"))
+            rows.append(
+                (
+                    "outside",
+                    "\(count) (\(store.bodyBytes) bytes) in \(store.name), \(selfContained ? place : "not in the file")"
+                ))
         }
         if let lineage { rows.append(("lineage", lineage)) }
-        if outsideStores?.contains(where: { $0.bodies > 0 }) == true {
+        if !selfContained, outsideStores?.contains(where: { $0.bodies > 0 }) == true {
             rows.append(("claim", claim ?? "none, so the file may become unusable after keep_days"))
+        }
+        if let base {
+            rows.append(("kind", "differential, with \(bodiesInFile) of the bodies"))
+            rows.append(("base", "created \(base.created), fingerprint \(base.fingerprint)"))
+        } else if let fingerprint {
+            rows.append(("kind", "full, fingerprint \(fingerprint)"))
         }
         rows += [
             ("store", "\(storeFiles) files (\(storeBytes) bytes)"),

@@ -11,7 +11,7 @@ import ObjectDataStore
 ///
 /// The node is alone: sessions, members and cluster of the state are dropped, whatever it was taken of, and a server with
 /// `engine_type: replicated` founds a new cluster with it. Everything is compared with its checksums twice: before the first byte is
-/// written, and as it is.
+/// written, and as it is. A feed can be read only once, so its damage is found on the way.
 ///
 /// ```
 ///   verify ─► marker ─► store: unpack, open, check ─► proof ─► bodies ─► leave the cluster ─► remove the marker
@@ -65,24 +65,34 @@ package struct BackupRestore: Sendable {
         if isThere { throw .interrupted(directory: dataDirectory, marker: marker) }
     }
 
+    package func run(
+        _ path: String, skipsLost: Bool = false, keys: (any KeyProbe)? = nil
+    ) async throws(BackupError) -> BackupFile {
+        try await run(OpenedBackup(opening: path, fileSystem: fileSystem), skipsLost: skipsLost, keys: keys)
+    }
+
     /// Blocks its thread as well as suspending: for a program that does nothing else.
     ///
     /// - Parameters:
+    ///   - base: the full backup, if the file is differential.
     ///   - skipsLost: objects whose bodies are neither intact in the file nor in an outside store are given up, and those whose keys
     ///     are missing are listed. Otherwise the file is refused.
     ///   - keys: nil leaves the keys untried.
     /// - Returns: what was restored, and what was given up.
     /// - Throws: `BackupError`; nothing is left then but empty directories, or, where not even that is possible, the marker.
-    package func run(_ path: String, skipsLost: Bool = false, keys: (any KeyProbe)? = nil) async throws(BackupError)
-        -> BackupFile
-    {
-        let file = try OpenedBackup(opening: path, fileSystem: fileSystem)
+    package func run(
+        _ file: OpenedBackup, base: OpenedBackup? = nil, skipsLost: Bool = false, keys: (any KeyProbe)? = nil
+    ) async throws(BackupError) -> BackupFile {
+        try file.requirePair(with: base)
         let figures = file.header.figures
         if figures.bodies > 0, !file.header.hasBodies, !skipsLost, outside.stores.isEmpty {
-            throw .withoutBodies(path: path, bodies: figures.bodies, bytes: figures.bodyBytes)
+            throw .withoutBodies(path: file.path, bodies: figures.bodies, bytes: figures.bodyBytes)
         }
-        for store in file.header.outside?.stores ?? [] { _ = try outside.client(neededBySnapshot: store.name) }
-        let damaged = try file.verify(skipsDamage: skipsLost)
+        for store in file.header.outside?.stores ?? [] where !file.header.isSelfContained {
+            _ = try outside.client(neededBySnapshot: store.name)
+        }
+        var damaged: Set<BodyID> = []
+        for case let part? in [file, base] where !part.isFeed { damaged.formUnion(try part.verify(skipsDamage: skipsLost)) }
         try Self.refuseInterrupted(target.dataDirectory, fileSystem: fileSystem)
         for directory in [target.dataDirectory, target.keyValuePath, target.objectDataPath] + target.otherPaths {
             let name = try BackupError.files { () throws(FileSystemError) in try firstFile(in: directory) }
@@ -97,8 +107,9 @@ package struct BackupRestore: Sendable {
         do throws(BackupError) {
             try BackupError.files { () throws(FileSystemError) in try prepare() }
             try BackupError.requireSpace(file.header.storeByteCount, at: target.keyValuePath, fileSystem)
-            try BackupError.requireSpace(figures.framedBodyByteCount, at: target.objectDataPath, fileSystem)
-            restored = try await write(file, damaged: damaged, skipsLost: skipsLost, keys)
+            let bodyByteCount = max(figures.framedBodyByteCount, file.header.savedBodies.bytes)
+            try BackupError.requireSpace(bodyByteCount, at: target.objectDataPath, fileSystem)
+            restored = try await write(file, base, damaged: damaged, skipsLost: skipsLost, keys)
         } catch {
             withExtendedLifetime(lock) { tidyUp() }
             throw error
@@ -165,16 +176,22 @@ package struct BackupRestore: Sendable {
 
     // MARK: Writing
 
-    private func write(_ file: OpenedBackup, damaged: Set<BodyID>, skipsLost: Bool, _ keys: (any KeyProbe)?)
-        async throws(BackupError) -> BackupFile
-    {
-        var sections = BackupSections(of: file) { damaged.contains($0) }
-        let first = try sections.unpackStore(into: target.keyValuePath, fileSystem)
-        try BackupError.files { () throws(FileSystemError) in try fileSystem.synchronizeDirectory(target.keyValuePath) }
-        let store = try RestoredStore(at: target.keyValuePath, expecting: file)
-        let lineage = OutsideID.random()
+    private func write(
+        _ file: OpenedBackup, _ base: OpenedBackup?, damaged: Set<BodyID>, skipsLost: Bool, _ keys: (any KeyProbe)?
+    ) async throws(BackupError) -> BackupFile {
         let threads = NIOThreadPool(numberOfThreads: 1)
         threads.start()
+        let reader = BackupReader(file, damaged: damaged, threads: threads)
+        let store: RestoredStore
+        do throws(BackupError) {
+            try await reader.unpackStore(into: target.keyValuePath, fileSystem)
+            try BackupError.files { () throws(FileSystemError) in try fileSystem.synchronizeDirectory(target.keyValuePath) }
+            store = try RestoredStore(at: target.keyValuePath, expecting: file)
+        } catch {
+            try? await threads.shutdownGracefully()
+            throw error
+        }
+        let lineage = OutsideID.random()
         var begun: RestoreProof?
         do throws(BackupError) {
             var proof = try await RestoreProof(
@@ -183,7 +200,8 @@ package struct BackupRestore: Sendable {
             begun = proof
             try await proof.claim()
             try await proof.run(damaged: damaged, keys: { keys })
-            if let first { try await writeBodies(first, &sections, store, threads) }
+            let baseReader = base.map { BackupReader($0, damaged: damaged, threads: threads) }
+            try await writeBodies(of: file, reader, baseReader, store, threads)
             var restored = file.summary
             (restored.lost, restored.findings) = (proof.lost, proof.findings)
             restored.hasPausedLifecycle = try store.finish(as: lineage)
@@ -198,32 +216,44 @@ package struct BackupRestore: Sendable {
         }
     }
 
+    /// Reads both files to their ends.
     private func writeBodies(
-        _ first: BackupSections.Section, _ sections: inout BackupSections, _ store: RestoredStore, _ threads: NIOThreadPool
+        of file: OpenedBackup, _ reader: BackupReader, _ base: BackupReader?, _ store: RestoredStore, _ threads: NIOThreadPool
     ) async throws(BackupError) {
-        let bodies = try await writing { () throws(ObjectDataStoreError) in
-            try ObjectDataStore(root: target.objectDataPath, fileSystem: fileSystem, node: 0, threads: threads, logger: logger)
-        }
-        var next: BackupSections.Section? = first
-        while case .body(let body)? = next {
-            try store.expect(body)
-            if try store.needsFile(of: body) {
-                try await write(body, &sections, to: bodies)
-            } else {
-                while try sections.read() != nil {}
+        var bodies: ObjectDataStore?
+        if file.header.savedBodies.count > 0 {
+            bodies = try await writing { () throws(ObjectDataStoreError) in
+                try ObjectDataStore(
+                    root: target.objectDataPath, fileSystem: fileSystem, node: 0, threads: threads, logger: logger)
             }
-            next = try sections.next()
+        }
+        while let body = try await reader.nextBody() {
+            try store.expect(body)
+            if let bodies, try store.needsFile(of: body) { try await write(body, from: reader, to: bodies) }
+        }
+        guard let base else { return }
+        var (inBase, count) = (BodyInventory.Cursor(file.header.base?.inventory), file.header.bodyCount)
+        while let body = try await base.nextBody() {
+            guard inBase.contains(body.id), try store.names(body) else { continue }
+            count += 1
+            if let bodies, try store.needsFile(of: body) { try await write(body, from: base, to: bodies) }
+        }
+        guard count == file.header.savedBodies.count else {
+            throw .wrongBase(reason: "\(file.path) needs bodies that its base lacks")
         }
     }
 
-    private func write(
-        _ body: StoredBody, _ sections: inout BackupSections, to bodies: ObjectDataStore
-    ) async throws(BackupError) {
+    private func write(_ body: StoredBody, from reader: BackupReader, to bodies: ObjectDataStore) async throws(BackupError) {
         let writer = try await writing { () throws(ObjectDataStoreError) in try await bodies.makeWriter(for: body.id) }
-        while let bytes = try sections.read() {
-            try await writing { () throws(ObjectDataStoreError) in try await writer.write(ByteBuffer(bytes: bytes)) }
+        do throws(BackupError) {
+            while let bytes = try await reader.read() {
+                try await writing { () throws(ObjectDataStoreError) in try await writer.write(ByteBuffer(bytes: bytes)) }
+            }
+        } catch {
+            await writer.abort()
+            throw error
         }
-        let checksum = sections.tableChecksum
+        let checksum = reader.tableChecksum
         _ = try await writing { () throws(ObjectDataStoreError) in try await writer.finish(expectingTableChecksum: checksum) }
     }
 

@@ -7,7 +7,7 @@ import ObjectDataStore
 /// each block of the body that it is at. All calls block.
 ///
 ///     while let section = try sections.next() { while let bytes = try sections.read() { … } }
-package struct BackupSections {
+package struct BackupSections: Sendable {
     package enum Section: Hashable, Sendable {
         case file(BackupHeader.StoreFile)
         case body(StoredBody)
@@ -22,7 +22,8 @@ package struct BackupSections {
     private var fileCount = 0
     private var bodyCount: UInt64 = 0
     private var lastBody: BodyID?
-    private var current: Section?
+    private var inBase: BodyInventory.Cursor
+    private(set) var current: Section?
     /// Content of the current section that is still to be read.
     private var remaining: UInt64 = 0
     private var checksum = CRC32C()
@@ -38,6 +39,7 @@ package struct BackupSections {
     package init(of file: OpenedBackup, mayBeDamaged: @escaping @Sendable (BodyID) -> Bool = { _ in false }) {
         self.file = file
         self.mayBeDamaged = mayBeDamaged
+        inBase = BodyInventory.Cursor(file.header.base?.inventory)
     }
 
     /// - Precondition: the section before was read to its end.
@@ -51,11 +53,13 @@ package struct BackupSections {
             begin(.file(next), next.byteCount)
         } else if file.isStateAlone {
             guard offset == contentEnd else { throw damaged("its sections do not fill the file") }
-        } else if file.header.hasBodies, bodyCount < file.header.figures.bodies {
+        } else if bodyCount < file.header.bodyCount {
             bodyCount += 1
             let body = try readBodyHead()
             begin(.body(body), body.length)
         } else {
+            // Asking for more than the end makes a feed show that nothing follows.
+            if file.isFeed { _ = try file.bytes(at: offset, byteCount: BackupFormat.endByteCount + 1) }
             // With a damaged body the digest must be wrong. Every other part has matched a checksum of its own.
             guard offset == contentEnd, hash.value == file.end.digest || !damagedBodies.isEmpty else {
                 throw damaged("its digest does not match its contents")
@@ -89,13 +93,8 @@ package struct BackupSections {
     }
 
     /// Writes the store's files, durably, to a directory that has none of these names. The first thing to be done with the sections.
-    ///
-    /// - Returns: the section behind them.
-    package mutating func unpackStore(
-        into directory: String, _ fileSystem: any FileSystem
-    ) throws(BackupError) -> Section? {
-        while let section = try next() {
-            guard case .file(let file) = section else { return section }
+    package mutating func unpackStore(into directory: String, _ fileSystem: any FileSystem) throws(BackupError) {
+        while fileCount < file.header.files.count, case .file(let file)? = try next() {
             let copy = try BackupError.files { () throws(FileSystemError) in
                 try fileSystem.open("\(directory)/\(file.name)", .createNew)
             }
@@ -107,7 +106,6 @@ package struct BackupSections {
             }
             try BackupError.files { () throws(FileSystemError) in try copy.synchronize() }
         }
-        return nil
     }
 
     private mutating func begin(_ section: Section, _ byteCount: UInt64) {
@@ -119,8 +117,7 @@ package struct BackupSections {
 
     private mutating func take(_ byteCount: Int) throws(BackupError) -> [UInt8] {
         guard UInt64(byteCount) <= contentEnd - offset else { throw damaged("its sections extend past the end of the file") }
-        let (file, place) = (file.file, offset)
-        let bytes = try BackupError.files { () throws(FileSystemError) in try file.readBytes(at: place, byteCount: byteCount) }
+        let bytes = try file.bytes(at: offset, byteCount: byteCount)
         guard bytes.count == byteCount else {
             throw .cutShort(
                 path: self.file.path, byteCount: offset + UInt64(bytes.count), expected: self.file.header.fileByteCount)
@@ -140,6 +137,7 @@ package struct BackupSections {
             length: bytes.uint64(at: 16))
         guard lastBody.map({ $0 < body.id }) ?? true else { throw damaged("its bodies are not in order") }
         guard body.length <= contentEnd - offset else { throw damaged("the body \(body.id) extends past the end of the file") }
+        if inBase.contains(body.id) { throw damaged("the body \(body.id) belongs in its base") }
         lastBody = body.id
         return body
     }
@@ -166,7 +164,8 @@ package struct BackupSections {
 
     private mutating func noteDamage(of body: StoredBody, _ reason: String) throws(BackupError) {
         guard mayBeDamaged(body.id) else {
-            throw damaged("\(reason) (`rustfs-metadata restore --skip-lost` restores the undamaged objects)")
+            let source = file.isFeed ? " from a local file" : ""
+            throw damaged("\(reason) (`rustfs-metadata restore --skip-lost` restores the undamaged objects\(source))")
         }
         damagedBodies.insert(body.id)
     }

@@ -34,15 +34,23 @@ package struct BackupSource: Sendable {
         self.cluster = cluster
     }
 
-    /// Reads a local body from front to back, even if it moves out meanwhile. Every chunk but the last has `chunkByteCount` bytes.
+    /// Reads a body from front to back, even if it moves meanwhile. Every chunk but the last has `chunkByteCount` bytes.
     ///
+    /// - Parameter copy: nil for a local body.
     /// - Throws: `.body` if it is missing or damaged; `.stopped` if the task is cancelled; `.bodyStore` or `.fileSystem` for a
     ///   failure that says nothing about the body.
     package func read(
-        _ body: StoredBody, chunkByteCount: Int, _ visit: ([UInt8], _ offset: UInt64) async throws(BackupError) -> Void
+        _ body: StoredBody, from copy: OutsideCopy? = nil, chunkByteCount: Int,
+        _ visit: ([UInt8], _ offset: UInt64) async throws(BackupError) -> Void
     ) async throws(BackupError) {
         var reader = bodies.makeReader(for: .backup)
-        var source: OutsideCopy?
+        var (source, hasTriedFiles) = (copy, copy == nil)
+        if let copy {
+            guard let outside else {
+                throw .outsideStore(reason: "a stopped member cannot read the outside store \(copy.store). Start it first")
+            }
+            reader = outside.makeReader(of: copy)
+        }
         for offset in stride(from: 0, to: body.length, by: chunkByteCount) {
             if Task.isCancelled { throw .stopped }
             let count = Int(min(body.length - offset, UInt64(chunkByteCount)))
@@ -55,11 +63,14 @@ package struct BackupSource: Sendable {
                 } catch {
                     guard error.isLoss else { throw BackupError(error) }
                     // Unlike a request, this must not wait for a leader or for the applier.
-                    guard let outside, let moved = try? await outside.location(of: body.id)?.copy, moved != source
-                    else {
+                    let location = try? await outside?.location(of: body.id)
+                    if let outside, let moved = location?.copy, moved != source {
+                        (reader, source) = (outside.makeReader(of: moved), moved)
+                    } else if location?.isLocal == true, !hasTriedFiles {
+                        (reader, hasTriedFiles) = (bodies.makeReader(for: .backup), true)
+                    } else {
                         throw .body(body, error.reported)
                     }
-                    (reader, source) = (outside.makeReader(of: moved), moved)
                 }
             }
             try await visit(bytes, offset)

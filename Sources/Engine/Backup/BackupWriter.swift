@@ -1,19 +1,14 @@
-import BodyIdentity
-import Checksum
-import FileAccess
-import MetadataState
-import ObjectDataStore
+package import FileAccess
 import Synchronization
 
 /// Writes a backup file front to back under a temporary name. Used by one thread at a time; all calls block.
-final class BackupWriter: Sendable {
+package final class BackupWriter: Sendable {
     /// The disk is asked to begin writing after so much, so that nothing waits long behind it.
     private static let writebackByteCount: UInt64 = 256 << 10
 
     private struct Progress {
         var offset: UInt64 = 0
         var writtenBack: UInt64 = 0
-        var hash = SipHash128(key: BackupFormat.digestKey)
     }
 
     let path: String
@@ -24,7 +19,7 @@ final class BackupWriter: Sendable {
     private let progress = Mutex(Progress())
 
     /// - Throws: `.fileSystem`.
-    init(_ path: String, in directory: String, fileSystem: any FileSystem) throws(BackupError) {
+    package init(_ path: String, in directory: String, fileSystem: any FileSystem) throws(BackupError) {
         self.path = path
         self.directory = directory
         self.fileSystem = fileSystem
@@ -33,13 +28,10 @@ final class BackupWriter: Sendable {
         file = try BackupError.files { () throws(FileSystemError) in try fileSystem.open(temporaryPath, .createNew) }
     }
 
-    var offset: UInt64 { progress.withLock { $0.offset } }
-
-    func write(_ bytes: UnsafeRawBufferPointer) throws(BackupError) {
-        let offset = offset
-        try BackupError.files { () throws(FileSystemError) in try unsafe file.write(bytes, at: offset) }
+    package func write(_ bytes: [UInt8]) throws(BackupError) {
+        let offset = progress.withLock { $0.offset }
+        try BackupError.files { () throws(FileSystemError) in try file.write(bytes, at: offset) }
         let begun: (from: UInt64, byteCount: UInt64)? = progress.withLock { progress in
-            unsafe progress.hash.update(bytes)
             progress.offset += UInt64(bytes.count)
             let waiting = progress.offset - progress.writtenBack
             guard waiting >= Self.writebackByteCount else { return nil }
@@ -49,39 +41,11 @@ final class BackupWriter: Sendable {
         if let begun { file.startWriteback(from: begun.from, byteCount: begun.byteCount) }
     }
 
-    func write(_ bytes: [UInt8]) throws(BackupError) {
-        let outcome = unsafe bytes.withUnsafeBytes { buffer in Result { () throws(BackupError) in try unsafe write(buffer) } }
-        try outcome.get()
-    }
-
-    func writeHead(of body: StoredBody) throws(BackupError) {
-        var bytes: [UInt8] = []
-        bytes.appendLittleEndian(body.id.origin)
-        bytes.appendLittleEndian(body.id.sequence)
-        bytes.appendLittleEndian(body.length)
-        bytes.appendLittleEndian(BackupFormat.checksum(bytes))
-        try write(bytes)
-    }
-
-    func writeChecksums(_ blockChecksums: [UInt32]) throws(BackupError) {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity((blockChecksums.count + 1) * BackupFormat.checksumByteCount)
-        for checksum in blockChecksums { bytes.appendLittleEndian(checksum) }
-        bytes.appendLittleEndian(BodyFormat.tableChecksum(blockChecksums))
-        try write(bytes)
-    }
-
     /// Makes the file durable, has it checked, and then gives it its name, durably; never in the place of another one.
     ///
     /// - Throws: `.exists`, `.fileSystem`, and what `check` throws; the temporary file is for `abandon` then.
-    func finish(check: (OpenedBackup) throws(BackupError) -> Void) throws(BackupError) -> BackupEnd {
-        let (offset, digest) = progress.withLock { ($0.offset, $0.hash.value) }
-        let end = BackupEnd(fileByteCount: offset + UInt64(BackupFormat.endByteCount), digest: digest)
-        let bytes = end.encode()
-        try BackupError.files { () throws(FileSystemError) in
-            try file.write(bytes, at: offset)
-            try file.synchronize()
-        }
+    package func finish(check: (OpenedBackup) throws(BackupError) -> Void) throws(BackupError) {
+        try BackupError.files { () throws(FileSystemError) in try file.synchronize() }
         try check(OpenedBackup(opening: temporaryPath, fileSystem: fileSystem))
         do throws(FileSystemError) { try publish() } catch {
             if error.code == .exists { throw .exists(path: path) }
@@ -92,7 +56,6 @@ final class BackupWriter: Sendable {
             try? fileSystem.unlink(path)
             throw .fileSystem(error)
         }
-        return end
     }
 
     /// A link refuses a name that is taken, which a rename would replace.
@@ -110,5 +73,5 @@ final class BackupWriter: Sendable {
     }
 
     /// Removes what was written. What cannot be removed stays, under a name that says so.
-    func abandon() { try? fileSystem.unlink(temporaryPath) }
+    package func abandon() { try? fileSystem.unlink(temporaryPath) }
 }

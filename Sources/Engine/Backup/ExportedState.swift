@@ -4,7 +4,6 @@ import Engines
 package import FileAccess
 package import KeyValueStore
 import MetadataState
-import ObjectDataStore
 
 /// A state beside the live one, in a directory of its own that goes with it: a checkpoint, or what is in a backup file.
 package struct ExportedState: Sendable {
@@ -48,7 +47,7 @@ package struct ExportedState: Sendable {
             let directory = directory
             try BackupError.files { () throws(FileSystemError) in try fileSystem.makeDirectory(directory) }
             var sections = BackupSections(of: file)
-            _ = try sections.unpackStore(into: directory, fileSystem)
+            try sections.unpackStore(into: directory, fileSystem)
             store = try file.readingState { () throws(BackupError) in
                 try Self.open(directory, cacheByteCount: nil, isWritable: isWritable)
             }
@@ -127,11 +126,21 @@ package struct ExportedState: Sendable {
         let cluster = try BackupError.records { () throws(MetadataStoreFailure) in try source.cluster(snapshot) }
         let figures = try BackupFigures(of: snapshot)
         let files = try files(in: directory)
+        if let base = request.base, base.clusterID != cluster?.id ?? 0 {
+            throw .wrongBase(
+                reason: "the base is from another cluster, or from before a promotion or a rebuild. Take a new full backup")
+        }
+        // Until the cluster is upgraded, the previous release must be able to read an ordinary backup.
+        let isUpgraded = cluster?.version ?? BackupFormat.stateVersionMax >= ClusterVersion.lastGoodCopy.rawValue
+        var contents: BackupContents?
+        if request.isSelfContained || request.base != nil || (request.withData && figures.bodies > 0 && isUpgraded) {
+            contents = try BackupContents(of: snapshot, isSelfContained: request.isSelfContained, base: request.base)
+        }
         return BackupHeader(
             created: created, program: program, cluster: cluster,
             schemaVersion: machine.outside == nil ? KeySchema.schemaVersion : KeySchema.outsideSchemaVersion,
             index: machine.appliedIndex, digest: machine.digest, figures: figures, hasBodies: request.withData, files: files,
-            outside: BackupOutside(of: machine.outside, claim: claim))
+            outside: BackupOutside(of: machine.outside, claim: claim), contents: contents)
     }
 
     private func files(in directory: String) throws(BackupError) -> [BackupHeader.StoreFile] {
@@ -153,11 +162,17 @@ package struct ExportedState: Sendable {
         try BackupError.store { () throws(KeyValueStoreError) in try store.createCheckpoint(at: checkpoint) }
         let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         var header = original.header
+        header.contents = nil
         (header.digest, header.figures, header.hasBodies) = (machine.digest, try BackupFigures(of: snapshot), false)
         (header.files, header.outside) = (try files(in: checkpoint), BackupOutside(of: machine.outside, claim: nil))
         try BackupError.requireSpace(header.storeByteCount, at: directory, fileSystem)
         let writer = try BackupWriter("\(checkpoint)/state.snap", in: checkpoint, fileSystem: fileSystem)
-        try writer.write(BackupHeader(copying: header).encode())
+        var digest = BackupDigest()
+        func write(_ bytes: [UInt8]) throws(BackupError) {
+            digest.update(bytes[...])
+            try writer.write(bytes)
+        }
+        try write(BackupHeader(copying: header).encode())
         for file in header.files {
             let opened = try BackupError.files { () throws(FileSystemError) in
                 try fileSystem.open("\(checkpoint)/\(file.name)", .read)
@@ -168,13 +183,14 @@ package struct ExportedState: Sendable {
                     try opened.readBytes(at: offset, byteCount: BackupSections.byteCountMax)
                 }
                 unsafe bytes.withUnsafeBytes { unsafe checksum.update($0) }
-                try writer.write(bytes)
+                try write(bytes)
             }
             var trailer: [UInt8] = []
             trailer.appendLittleEndian(checksum.value)
-            try writer.write(trailer)
+            try write(trailer)
         }
-        _ = try writer.finish { written throws(BackupError) in _ = try written.verify() }
+        try writer.write(digest.end.encode())
+        try writer.finish { written throws(BackupError) in _ = try written.verify() }
         return try OpenedBackup(opening: writer.path, fileSystem: fileSystem)
     }
 
@@ -274,7 +290,7 @@ enum StoredReferences {
         return ids
     }
 
-    private static func scan(
+    static func scan(
         _ snapshot: RocksDBSnapshot, from start: [UInt8], _ visit: (BodyID, BodyReference) -> Bool
     ) throws(BackupError) {
         let cursor = try BackupError.store { () throws(KeyValueStoreError) in
@@ -325,9 +341,7 @@ extension BackupFigures {
         try StoredReferences.forEach(in: snapshot) { body in
             count += 1
             contentByteCount += body.length
-            framedByteCount +=
-                UInt64(BackupFormat.bodyHeadByteCount + BackupFormat.checksumByteCount) + body.length
-                + UInt64(BackupFormat.checksumByteCount) * BodyFormat.blockCount(length: body.length)
+            framedByteCount += BackupFormat.framedByteCount(ofBody: body.length)
             return true
         }
         (bodies, bodyBytes, framedBodyByteCount) = (count, contentByteCount, framedByteCount)

@@ -15,9 +15,13 @@ extension OpenedBackup {
             throw .damaged(path: path, reason: "its state is inconsistent (\(problem))")
         }
         let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
+        var contents = header.contents
+        if contents != nil {
+            contents = try BackupContents(of: snapshot, isSelfContained: header.isSelfContained, base: header.base)
+        }
         guard report.appliedIndex == header.index, report.digest == header.digest,
             BackupOutside(of: machine.outside, claim: header.outside?.claim) == header.outside,
-            try BackupFigures(of: snapshot) == header.figures
+            try BackupFigures(of: snapshot) == header.figures, contents == header.contents
         else { throw .damaged(path: path, reason: "its state does not match its header") }
     }
 
@@ -36,12 +40,17 @@ extension OpenedBackup {
     ///
     /// - Throws: `.damaged` if the state does not name that body.
     func expect(_ body: StoredBody, in snapshot: RocksDBSnapshot) throws(BackupError) {
+        guard try needs(body, in: snapshot) else {
+            throw .damaged(path: path, reason: "its state does not refer to the body \(body.id)")
+        }
+    }
+
+    /// Whether the body belongs in this file or in its base.
+    func needs(_ body: StoredBody, in snapshot: RocksDBSnapshot) throws(BackupError) -> Bool {
         let reference = try BackupError.records { () throws(MetadataStoreFailure) in
             try StoredRecords.read(snapshot, KeySchema.body(body.id), in: KeySchema.bodies, BodyReference.decode)
         }
-        guard let reference, reference.length == body.length, reference.copy == nil else {
-            throw .damaged(path: path, reason: "its state does not refer to the body \(body.id)")
-        }
+        return reference?.length == body.length && (reference?.copy == nil || header.isSelfContained)
     }
 
     /// Reads the whole file, and compares it with its checksums and its bodies with those that the state names.

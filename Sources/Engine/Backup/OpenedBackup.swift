@@ -25,15 +25,41 @@ package struct BackupFile: Hashable, Sendable {
 
 /// A backup file whose beginning and end were found right. What is between is for `BackupSections`.
 package struct OpenedBackup: Sendable {
+    private enum Input: Sendable {
+        case file(any File, BackupEnd)
+        case feed(FeedReader)
+    }
+
     package let path: String
     package let header: BackupHeader
-    package let end: BackupEnd
-    let file: any File
+    private let input: Input
     let headerByteCount: Int
     /// What is open ends behind the store: see `init(openingStateOf:)`.
     let isStateAlone: Bool
 
     package var summary: BackupFile { BackupFile(header, end, path: path) }
+
+    /// A feed's digest is 0 until it has been read to its end.
+    package var end: BackupEnd {
+        switch input {
+        case .file(_, let end): end
+        case .feed(let reader): reader.end ?? BackupEnd(fileByteCount: header.fileByteCount, digest: 0)
+        }
+    }
+
+    var isFeed: Bool { if case .feed = input { true } else { false } }
+
+    /// Reads only as far as the header. A `BackupRestore` can read the rest, once.
+    ///
+    /// - Throws: as `init(opening:)`, or `.transfer`.
+    package init(reading name: String, from feed: @escaping BackupFeed) async throws(BackupError) {
+        let reader = FeedReader(name: name, feed)
+        let found = try await reader.readHeader()
+        (path, header, headerByteCount) = (name, found.header, found.byteCount)
+        input = .feed(reader)
+        isStateAlone = false
+        guard KeySchema.supports(header.schemaVersion) else { throw .unknownSchema(path: name, header.schemaVersion) }
+    }
 
     /// Blocks.
     ///
@@ -52,11 +78,10 @@ package struct OpenedBackup: Sendable {
                 try file.readBytes(at: tailStart, byteCount: BackupFormat.endByteCount)
             )
         }
-        self.file = file
         let end = BackupEnd(decoding: tail)
         try Self.checkMagic(head, hasEnd: end != nil, path)
         headerByteCount = Int(head.uint32(at: 12))
-        header = try Self.decodeHeader(file, head, headerByteCount, of: byteCount, path)
+        header = try Self.readHeader(file, headerByteCount, of: byteCount, path)
         guard byteCount >= header.fileByteCount else {
             throw .cutShort(path: path, byteCount: byteCount, expected: header.fileByteCount)
         }
@@ -64,7 +89,7 @@ package struct OpenedBackup: Sendable {
             throw .damaged(path: path, reason: "it has \(byteCount - header.fileByteCount) trailing bytes")
         }
         guard let end, end.fileByteCount == byteCount else { throw .damaged(path: path, reason: "its trailer is invalid") }
-        self.end = end
+        input = .file(file, end)
         isStateAlone = false
         guard KeySchema.supports(header.schemaVersion) else {
             throw .unknownSchema(path: path, header.schemaVersion)
@@ -82,11 +107,10 @@ package struct OpenedBackup: Sendable {
             let file = try fileSystem.open(path, .read)
             return (file, try file.byteCount(), try file.readBytes(at: 0, byteCount: BackupFormat.headByteCount))
         }
-        self.file = file
         try Self.checkMagic(head, hasEnd: false, path)
         headerByteCount = Int(head.uint32(at: 12))
-        header = try Self.decodeHeader(file, head, headerByteCount, of: byteCount, path)
-        end = BackupEnd(fileByteCount: header.fileByteCount, digest: id)
+        header = try Self.readHeader(file, headerByteCount, of: byteCount, path)
+        input = .file(file, BackupEnd(fileByteCount: header.fileByteCount, digest: id))
         isStateAlone = true
         guard byteCount == stateByteCount else {
             throw .cutShort(path: path, byteCount: byteCount, expected: stateByteCount)
@@ -103,11 +127,15 @@ package struct OpenedBackup: Sendable {
 
     /// Some of the bytes of the file as they are, without any comparison. Blocks.
     package func bytes(at offset: UInt64, byteCount: Int) throws(BackupError) -> [UInt8] {
-        try BackupError.files { () throws(FileSystemError) in try file.readBytes(at: offset, byteCount: byteCount) }
+        switch input {
+        case .file(let file, _):
+            return try BackupError.files { () throws(FileSystemError) in try file.readBytes(at: offset, byteCount: byteCount) }
+        case .feed(let reader): return try reader.read(at: offset, byteCount: byteCount)
+        }
     }
 
     /// A file that does not begin as one may still end as one.
-    private static func checkMagic(_ head: [UInt8], hasEnd: Bool, _ path: String) throws(BackupError) {
+    static func checkMagic(_ head: [UInt8], hasEnd: Bool, _ path: String) throws(BackupError) {
         let magic = BackupFormat.headerMagic
         guard head.starts(with: magic.prefix(head.count)) else {
             if hasEnd { throw .damaged(path: path, reason: "its magic number is wrong") }
@@ -119,11 +147,13 @@ package struct OpenedBackup: Sendable {
         }
     }
 
-    private static func decodeHeader(
-        _ file: any File, _ head: [UInt8], _ headerByteCount: Int, of fileByteCount: UInt64, _ path: String
-    ) throws(BackupError) -> BackupHeader {
-        let bytes = try readHeader(file, headerByteCount, of: fileByteCount, path)
-        let version = head.uint32(at: 8)
+    /// The checksum is compared before anything of it is believed.
+    static func decodeHeader(_ bytes: [UInt8], _ path: String) throws(BackupError) -> BackupHeader {
+        let content = Array(bytes.dropLast(BackupFormat.checksumByteCount))
+        guard BackupFormat.checksum(content) == bytes.uint32(at: content.count) else {
+            throw .damaged(path: path, reason: "its header fails its checksum")
+        }
+        let version = bytes.uint32(at: 8)
         guard (1...BackupFormat.version).contains(version) else { throw .unknownVersion(path: path, version) }
         let header: BackupHeader
         do throws(RecordDamage) { header = try BackupHeader(decoding: bytes) } catch {
@@ -133,23 +163,21 @@ package struct OpenedBackup: Sendable {
         return header
     }
 
-    /// The checksum is compared before anything of it is believed.
-    private static func readHeader(
-        _ file: any File, _ byteCount: Int, of fileByteCount: UInt64, _ path: String
-    ) throws(BackupError) -> [UInt8] {
+    static func checkHeaderLength(_ byteCount: Int, _ path: String) throws(BackupError) {
         let headerByteCountMin = BackupFormat.headByteCount + BackupFormat.checksumByteCount
         guard byteCount >= headerByteCountMin, byteCount <= BackupFormat.headerByteCountMax else {
             throw .damaged(path: path, reason: "its header length is invalid")
         }
-        guard UInt64(byteCount) <= fileByteCount else {
-            throw .cutShort(path: path, byteCount: fileByteCount, expected: nil)
-        }
-        let bytes = try BackupError.files { () throws(FileSystemError) in try file.readBytes(at: 0, byteCount: byteCount) }
-        let content = Array(bytes.dropLast(BackupFormat.checksumByteCount))
-        guard bytes.count == byteCount,
-            BackupFormat.checksum(content) == bytes.uint32(at: content.count)
-        else { throw .damaged(path: path, reason: "its header fails its checksum") }
-        return bytes
+    }
+
+    private static func readHeader(
+        _ file: any File, _ byteCount: Int, of fileByteCount: UInt64, _ path: String
+    ) throws(BackupError) -> BackupHeader {
+        try checkHeaderLength(byteCount, path)
+        let available = Int(min(UInt64(byteCount), fileByteCount))
+        let bytes = try BackupError.files { () throws(FileSystemError) in try file.readBytes(at: 0, byteCount: available) }
+        guard bytes.count == byteCount else { throw .cutShort(path: path, byteCount: fileByteCount, expected: nil) }
+        return try decodeHeader(bytes, path)
     }
 
     /// Reads all of it and compares every checksum; nothing is kept. Blocks.

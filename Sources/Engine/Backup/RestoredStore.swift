@@ -29,6 +29,9 @@ struct RestoredStore: Sendable {
     /// - Throws: `.damaged` if the state in the file does not name that body.
     func expect(_ body: StoredBody) throws(BackupError) { try file.expect(body, in: snapshot) }
 
+    /// Whether the state in the file, before any amendment, names this body of its base.
+    func names(_ body: StoredBody) throws(BackupError) -> Bool { try file.needs(body, in: snapshot) }
+
     /// False if the body was given up, or was found in an outside store.
     func needsFile(of body: StoredBody) throws(BackupError) -> Bool {
         try BackupError.reading(store.makeSnapshot()) { state throws(MetadataReadError) in

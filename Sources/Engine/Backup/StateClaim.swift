@@ -14,6 +14,8 @@ struct StateClaim: Sendable {
 
     private let taking: ClaimTaking
     private let lineages: OutsideLineages
+    /// Marks a claim that ends with its backup, and names the node. Empty for a lasting claim.
+    private let suffix: String
     /// Those that hold live copies.
     private let stores: [(record: OutsideStoreRecord, client: any OutsideStore)]
 
@@ -21,11 +23,13 @@ struct StateClaim: Sendable {
 
     /// Blocks, but sends no request.
     ///
-    /// - Parameter created: the time of the file, in milliseconds UTC.
+    /// - Parameters:
+    ///   - created: the time of the file, in milliseconds UTC.
+    ///   - node: is given for a claim that lasts only while that node writes the backup.
     /// - Returns: nil if the state has never had an outside store.
     /// - Throws: `.outsideStore` if the settings lack a store that the state needs.
     static func of(
-        _ snapshot: RocksDBSnapshot, created: UInt64, _ settings: OutsideSettings
+        _ snapshot: RocksDBSnapshot, created: UInt64, whileRunningOn node: UInt64?, _ settings: OutsideSettings
     ) throws(BackupError) -> StateClaim? {
         let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         guard let outside = machine.outside else { return nil }
@@ -34,8 +38,9 @@ struct StateClaim: Sendable {
             let client = try settings.client(neededBySnapshot: name)
             if let record = outside[store: name], record.live.count > 0 { stores.append((record, client)) }
         }
-        let taking = ClaimTaking(backup: makeName(created), of: outside.lineages, at: machine.appliedIndex)
-        return StateClaim(taking: taking, lineages: outside.lineages, stores: stores)
+        let suffix = node.map { "-running-\($0)" } ?? ""
+        let taking = ClaimTaking(backup: makeName(created) + suffix, of: outside.lineages, at: machine.appliedIndex)
+        return StateClaim(taking: taking, lineages: outside.lineages, suffix: suffix, stores: stores)
     }
 
     /// The date is only for operators. The random part makes the name unique.
@@ -64,12 +69,24 @@ struct StateClaim: Sendable {
                 }
             } catch {
                 if Task.isCancelled { throw .stopped }
+                let purpose = suffix.isEmpty ? "For a short-lived backup" : "If the store can still be read"
                 throw .outsideStore(
-                    reason: "the claim could not be made: \(error.detail). For a short-lived backup, pass --without-claim")
+                    reason: "the claim could not be made: \(error.detail). \(purpose), pass --without-claim")
             }
             if let refusal { throw refusal }
         }
         return lost
+    }
+
+    /// Drops the claims that this node's crashed backups have left. No file relies on them, and a node runs one backup at a time.
+    func dropLeftovers(_ logger: Logger) async {
+        for (record, client) in stores where !suffix.isEmpty {
+            let surveys = (try? await LineageSurvey.all.run(in: client, named: record.name)) ?? []
+            let ours = Set(surveys.flatMap(\.claims).filter { $0.holder == lineages.own }.map(\.name))
+            for other in ours where other != name && other.hasPrefix(BackupFormat.claimPrefix) && other.hasSuffix(suffix) {
+                await Self.drop(other, in: client, named: record.name, logger)
+            }
+        }
     }
 
     private func hasBodies(in client: any OutsideStore, named store: String) async throws(EngineError) -> Bool {

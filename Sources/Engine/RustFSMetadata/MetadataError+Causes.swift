@@ -90,7 +90,7 @@ extension MetadataError {
         let code: Code =
             switch error {
             case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .withoutBodies, .collected,
-                .absent, .tooManyLost, .keyless:
+                .absent, .tooManyLost, .keyless, .wrongBase:
                 .unusableSnapshot
             case .badPath, .exists, .notEmpty: .invalidArgument
             case .busy: .busy
@@ -98,7 +98,7 @@ extension MetadataError {
             case .spaceMissing: .noSpace
             case .stopped, .outsideStore, .cluster: .unavailable
             case .interrupted, .body, .state: .corruption
-            case .bodyStore, .fileSystem, .store, .nowhereToUnpack: .ioError
+            case .bodyStore, .fileSystem, .store, .nowhereToUnpack, .transfer: .ioError
             }
         self.init(code, "\(error)")
     }

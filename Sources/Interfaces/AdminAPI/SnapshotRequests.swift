@@ -78,13 +78,14 @@ struct SnapshotRequests: SnapshotAdministration {
     private static func status(of error: BackupError) -> (HTTPResponseStatus, String) {
         switch error {
         case .badPath: (.badRequest, "InvalidPath")
+        case .wrongBase: (.badRequest, "InvalidFile")
         case .exists: (.conflict, "Exists")
         case .busy: (.conflict, "Busy")
         case .stopped: (.serviceUnavailable, "Stopping")
         case .spaceMissing: (.insufficientStorage, "NoSpace")
         case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
             .notEmpty, .outsideStore, .collected, .absent, .tooManyLost, .keyless, .cluster,
-            .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store:
+            .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store, .transfer:
             (.internalServerError, "Failed")
         }
     }

@@ -12,6 +12,8 @@ package struct RestoreFindings: Hashable, Sendable {
     package var unmarkedStores: [String] = []
     /// Keeps the segments of the objects that were given up, in case they come back.
     package var lossClaim: String?
+    /// After a self-contained backup: a line for the operator about each outside store that the state used.
+    package var storeNotices: [String] = []
 
     package init() {}
 }

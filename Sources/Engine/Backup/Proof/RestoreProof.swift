@@ -38,7 +38,9 @@ package struct RestoreProof: Sendable {
                 try MetadataStateMachine(loading: store.makeSnapshot()).outside
             }
         }
-        for name in saved?.neededStores ?? [] { _ = try settings.client(neededBySnapshot: name) }
+        for name in saved?.neededStores ?? [] where !file.header.isSelfContained {
+            _ = try settings.client(neededBySnapshot: name)
+        }
         let running = try await Self.view(of: cluster)?.outside
         let stores = RestoreStores(saved: saved, running: running, lineage: lineage, settings, logger: logger)
         finder = BodyFinder(stores: stores, cluster: cluster, skipsLost: skipsLost)
@@ -48,6 +50,7 @@ package struct RestoreProof: Sendable {
     /// The first step. From here on, call `abandon` if the state is certain not to be used.
     package mutating func claim() async throws(BackupError) {
         guard let state = try await read(nil, { saved throws(MetadataReadError) in try saved.outsideState() }) else { return }
+        if file.header.isSelfContained { return try await takeBodiesFromFile(state) }
         await finder.stores.claim(state, at: file.header.index)
         isForked = StateAmendment.forking(state, to: finder.stores.lineage, claimed: await finder.stores.claimed) != nil
     }

@@ -80,6 +80,16 @@ actor RestoreStores {
         return standing
     }
 
+    /// Nil if the store is usable.
+    func obstacle(in name: String) async -> String? {
+        switch await standing(of: name) {
+        case .usable: nil
+        case .unconfigured: "it is not configured"
+        case .foreign: "its bucket was emptied or replaced"
+        case .silent(let reason): reason
+        }
+    }
+
     func failed(_ name: String, _ error: OutsideStoreError) -> BodySearch.Answer {
         let reason = EngineError(error, store: name).detail
         standings[name] = .silent(reason: reason)

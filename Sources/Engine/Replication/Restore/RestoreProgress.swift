@@ -23,6 +23,8 @@ package struct RestoreProgress: Sendable {
     }
 
     package let path: String
+    /// The full backup, if the file is differential.
+    package let base: String?
     package var state = State.running(.verifying)
     /// Names the snapshot; nil: not known yet.
     package var id: String?
@@ -36,7 +38,7 @@ package struct RestoreProgress: Sendable {
     package var lost: [LostObject] = []
     package var findings = RestoreFindings()
 
-    init(path: String) { self.path = path }
+    init(path: String, base: String?) { (self.path, self.base) = (path, base) }
 }
 
 /// Why a snapshot was not restored. Nothing has changed then, but for `.unknown`.

@@ -71,20 +71,21 @@ package final class SnapshotRestorer: Sendable {
     /// Begins.
     ///
     /// - Parameters:
+    ///   - base: the path of the full backup, if the file is differential.
     ///   - skipsLost: objects that no place has are given up, and those whose keys are missing are listed.
     ///   - pageBodyCount: bodies that the members are asked about at once; nil: as many as a message takes.
     /// - Throws: `.busy`, `.stopped`.
     @discardableResult
     package func start(
-        _ path: String, skipsLost: Bool = false, pageBodyCount: Int? = nil
+        _ path: String, base: String? = nil, skipsLost: Bool = false, pageBodyCount: Int? = nil
     ) throws(RestoreError) -> Task<Result<RestoredSnapshot, RestoreError>, Never> {
         try state.withLock { state throws(RestoreError) in
             if state.isClosed { throw .stopped }
             if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.path) }
-            state.progress = RestoreProgress(path: path)
+            state.progress = RestoreProgress(path: path, base: base)
             state.pageBodyCount = pageBodyCount ?? BodyMessage.holdsCountMax
             state.skipsLost = skipsLost
-            let task = Task { await run(path) }
+            let task = Task { await run(path, base) }
             state.task = task
             return task
         }
@@ -124,13 +125,13 @@ package final class SnapshotRestorer: Sendable {
 
     // MARK: One restore
 
-    private func run(_ path: String) async -> Result<RestoredSnapshot, RestoreError> {
+    private func run(_ path: String, _ basePath: String?) async -> Result<RestoredSnapshot, RestoreError> {
         logger.notice("Restoring a snapshot", metadata: ["path": "\(path)"])
         let threads = NIOThreadPool(numberOfThreads: 1)
         threads.start()
         let result: Result<RestoredSnapshot, RestoreError>
         do throws(RestoreError) {
-            result = .success(try await verify(path, on: threads))
+            result = .success(try await verify(path, basePath, on: threads))
         } catch { result = .failure(error) }
         try? await threads.shutdownGracefully()
         switch result {
@@ -158,16 +159,24 @@ package final class SnapshotRestorer: Sendable {
         return result
     }
 
-    private func verify(_ path: String, on threads: NIOThreadPool) async throws(RestoreError) -> RestoredSnapshot {
+    private func verify(
+        _ path: String, _ basePath: String?, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> RestoredSnapshot {
         let (fileSystem, keyValuePath) = (fileSystem, keyValuePath)
         let file = try await blocking(threads) { () throws(BackupError) in
             // Of this thread alone, on Linux, and of those that it starts to check the records.
             _ = setpriority(Int32(PRIO_PROCESS.rawValue), 0, 10)
             return try OpenedBackup(opening: path, fileSystem: fileSystem)
         }
+        let base = try await blocking(threads) { () throws(BackupError) -> OpenedBackup? in
+            var base: OpenedBackup?
+            if let basePath { base = try OpenedBackup(opening: basePath, fileSystem: fileSystem) }
+            try file.requirePair(with: base)
+            return base
+        }
         change { progress in
             progress.id = file.end.id
-            progress.byteCount = file.header.fileByteCount
+            progress.byteCount = file.header.fileByteCount + (base?.header.fileByteCount ?? 0)
         }
         let status = await node.status()
         let needed = max(ClusterVersion.restores.rawValue, file.header.stateVersion)
@@ -177,21 +186,22 @@ package final class SnapshotRestorer: Sendable {
         }
         let skipsLost = self.state.withLock { $0.skipsLost }
         let (state, damaged) = try await blocking(threads) { [self] () throws(BackupError) in
-            let damaged = try file.verify(skipsDamage: skipsLost) { did($0) }
+            var damaged = try file.verify(skipsDamage: skipsLost) { did($0) }
+            if let base { damaged.formUnion(try base.verify(skipsDamage: skipsLost) { did($0) }) }
             // Twice: beside the state, and as the next one.
             try BackupError.requireSpace(2 * file.header.storeByteCount, at: keyValuePath, fileSystem)
             return (try ExportedState(of: file, besideStoreAt: keyValuePath, isWritable: true, fileSystem: fileSystem), damaged)
         }
         let result: Result<RestoredSnapshot, RestoreError>
         do throws(RestoreError) {
-            result = .success(try await restore(file, state, damaged: damaged, on: threads))
+            result = .success(try await restore(file, base, state, damaged: damaged, on: threads))
         } catch { result = .failure(error) }
         _ = await threads.runBlocking { state.remove() }
         return try result.get()
     }
 
     private func restore(
-        _ file: OpenedBackup, _ state: ExportedState, damaged: Set<BodyID>, on threads: NIOThreadPool
+        _ file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>, on threads: NIOThreadPool
     ) async throws(RestoreError) -> RestoredSnapshot {
         var summary = file.summary
         summary.hasPausedLifecycle = try await blocking(threads) { () throws(BackupError) in try state.hasLifecycleRules() }
@@ -217,7 +227,7 @@ package final class SnapshotRestorer: Sendable {
                 do throws(RestoreError) {
                     let proven = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
                     proof = proven
-                    try await prepare(file, state, damaged: damaged, isAmended: proven.isAmended, &attempt, on: threads)
+                    try await prepare(file, base, state, damaged: damaged, isAmended: proven.isAmended, &attempt, on: threads)
                 } catch {
                     result = .failure(error)
                     attempt.failed()
@@ -357,14 +367,19 @@ package final class SnapshotRestorer: Sendable {
     }
 
     private func prepare(
-        _ file: OpenedBackup, _ state: ExportedState, damaged: Set<BodyID>, isAmended: Bool, _ attempt: inout RestoreAttempt,
+        _ file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>, isAmended: Bool,
+        _ attempt: inout RestoreAttempt,
         on threads: NIOThreadPool
     ) async throws(RestoreError) {
-        let proven = try await blocking(threads) { () throws(BackupError) in isAmended ? try state.repack(file) : file }
+        // A member of the previous release could not read the header of a self-contained or differential backup.
+        let isTooNew = file.header.contents != nil && file.header.stateVersion < ClusterVersion.lastGoodCopy.rawValue
+        let proven = try await blocking(threads) { () throws(BackupError) in
+            isAmended || isTooNew ? try state.repack(file) : file
+        }
         let missingCount = try await countMissing(of: state, &attempt, on: threads)
-        enter(.sending, byteCount: (file.header.hasBodies ? file.header.figures.bodyBytes : 0) + proven.stateByteCount)
+        enter(.sending, byteCount: file.header.savedBodies.bytes + proven.stateByteCount)
         if file.header.hasBodies {
-            try await sendBodies(of: file, state, damaged: damaged, &attempt, on: threads)
+            try await sendBodies(of: file, base, state, damaged: damaged, &attempt, on: threads)
         }
         let body = try await sendState(of: proven, &attempt, on: threads)
         // What was sent counts only on members that say that they delete nothing.
@@ -422,34 +437,16 @@ package final class SnapshotRestorer: Sendable {
         return missing
     }
 
-    /// Reads a file's sections on a thread.
-    private final class Sections: Sendable {
-        private let sections: Mutex<BackupSections>
-
-        init(of file: OpenedBackup, damaged: Set<BodyID>) {
-            sections = Mutex(BackupSections(of: file) { damaged.contains($0) })
-        }
-
-        func next() throws(BackupError) -> BackupSections.Section? {
-            try sections.withLock { sections throws(BackupError) in try sections.next() }
-        }
-
-        func read() throws(BackupError) -> [UInt8]? {
-            try sections.withLock { sections throws(BackupError) in try sections.read() }
-        }
-    }
-
     /// Sends those that a quorum lacks, or that the members cannot read.
-    /// The file has its bodies in the same order as the state, so it is read once.
+    /// Each file has its bodies in the same order as the state, so it is read once.
     private func sendBodies(
-        of file: OpenedBackup, _ state: ExportedState, damaged: Set<BodyID>, _ attempt: inout RestoreAttempt,
+        of file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>,
+        _ attempt: inout RestoreAttempt,
         on threads: NIOThreadPool
     ) async throws(RestoreError) {
-        let sections = Sections(of: file, damaged: damaged)
-        let read = { [self] () async throws(RestoreError) -> [UInt8]? in
-            if Task.isCancelled { throw .stopped }
-            return try await blocking(threads) { () throws(BackupError) in try sections.read() }
-        }
+        let fileReader = BackupReader(file, damaged: damaged, threads: threads)
+        let baseReader = base.map { BackupReader($0, damaged: damaged, threads: threads) }
+        var inBase = BodyInventory.Cursor(file.header.base?.inventory)
         var sent = attempt.sent
         defer { attempt.sent = sent }
         try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
@@ -458,14 +455,20 @@ package final class SnapshotRestorer: Sendable {
                 return did(Int(clamping: body.length))
             }
             if isMissing, sent.count < Self.discardCountMax { sent.append(body.id) }
-            while let section = try await blocking(threads, { () throws(BackupError) in try sections.next() }) {
-                if section == .body(body) {
-                    _ = try await send(copyOf: body.id, read)
-                    return
-                }
-                while try await read() != nil {}
-            }
+            try await send(body, from: inBase.contains(body.id) ? baseReader ?? fileReader : fileReader)
+        }
+    }
+
+    private func send(_ body: StoredBody, from reader: BackupReader) async throws(RestoreError) {
+        var found: StoredBody?
+        repeat {
+            do throws(BackupError) { found = try await reader.nextBody() } catch { throw RestoreError(error) }
+        } while found != nil && found != body
+        guard found != nil else {
             throw .refused(EngineError(.unavailable, "too few members have the body \(body.id), and the file lacks it"))
+        }
+        _ = try await send(copyOf: body.id) { () async throws(RestoreError) -> [UInt8]? in
+            do throws(BackupError) { return try await reader.read() } catch { throw RestoreError(error) }
         }
     }
 

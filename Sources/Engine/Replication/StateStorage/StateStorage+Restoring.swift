@@ -25,7 +25,7 @@ extension StateStorage {
             try StateStorageError.files { () throws(FileSystemError) in try fileSystem.makeDirectory(path) }
             let opened = try OpenedBackup(openingStateOf: restoringPath, id: file, fileSystem: fileSystem)
             var sections = BackupSections(of: opened)
-            _ = try sections.unpackStore(into: path, fileSystem)
+            try sections.unpackStore(into: path, fileSystem)
         }
         let store = try replaceStore(at: index, term, fill: unpack, change: change)
         // What cannot be removed now goes at the next start.
