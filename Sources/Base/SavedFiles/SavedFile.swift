@@ -11,7 +11,7 @@ package struct SavedFile {
         package var place: TextPlace?
     }
 
-    private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
 
     package init(_ path: String, byteCountMax: Int) throws(Problem) {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)

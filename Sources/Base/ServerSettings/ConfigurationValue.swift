@@ -86,6 +86,28 @@ extension ValueType<Int> {
             return value
         }
     }
+
+    /// A number of `unit`s, written plainly or as a `WrittenDuration`.
+    static func duration(_ range: ClosedRange<Int>, in unit: WrittenDuration.Unit) -> Self {
+        let number = integer(Int.min...Int.max)
+        return Self("duration, \(range.lowerBound)–\(range.upperBound) \(unit.symbol)") { (raw) throws(ValueProblem) in
+            let count: Int?
+            if let total = WrittenDuration.milliseconds(raw.text) {
+                count = unit.count(inMilliseconds: total)
+            } else if let plain = try? number.parse(raw) {
+                count = plain
+            } else {
+                throw ValueProblem(
+                    "is '\(raw.text)'; it must be \(WrittenDuration.form), or a number of \(unit.rawValue) without quotes")
+            }
+            guard let count else { throw ValueProblem("is \(raw.text); it must be a whole number of \(unit.rawValue)") }
+            guard range.contains(count) else {
+                throw ValueProblem(
+                    "is \(raw.text); it must be between \(range.lowerBound) and \(range.upperBound) \(unit.rawValue)")
+            }
+            return count
+        }
+    }
 }
 
 extension ValueType<String> {

@@ -68,7 +68,7 @@ extension ServerConfiguration {
             let authority = section.optional("ca_file", .path)
             if let authority { reader.checkReadable(authority) }
             authorityFile = authority?.value
-            timeoutSeconds = section.value("timeout_seconds", .integer(1...60), default: 3).value
+            timeoutSeconds = section.value("timeout_seconds", .duration(1...60, in: .seconds), default: 3).value
             guard let url, let token else { return nil }
             (self.url, tokenFile) = (url.value, token.value)
         }

@@ -1,3 +1,5 @@
+import TextFormats
+
 extension ServerConfiguration {
     package struct Lifecycle: Sendable, Equatable {
         /// False: this node deletes nothing by lifecycle rules.
@@ -7,7 +9,8 @@ extension ServerConfiguration {
         init(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
             isEnabled = section.value("enabled", .truth, default: true, environment: "RUSTFS_LIFECYCLE_ENABLED").value
             let day = section.value(
-                "day_seconds", .integer(1...86_400), default: 86_400, environment: "RUSTFS_LIFECYCLE_DAY_SECONDS")
+                "day_seconds", .duration(1...86_400, in: .seconds), default: 86_400, environment: "RUSTFS_LIFECYCLE_DAY_SECONDS"
+            )
             daySeconds = day.value
             if daySeconds < 86_400 {
                 reader.report(

@@ -1,4 +1,5 @@
 import Addresses
+import TextFormats
 
 /// The `metadata` section as read: the keys of the specification's section 7.
 struct MetadataKeys {
@@ -32,7 +33,7 @@ struct MetadataKeys {
         changeFeed = section.section("change_feed") { section in
             ServerConfiguration.ChangeFeed(
                 byteCountMax: section.value("max_bytes", .integer(1_048_576...1_099_511_627_776), default: 268_435_456).value,
-                hoursMax: section.value("max_age_hours", .integer(1...87_600), default: 168).value)
+                hoursMax: section.value("max_age_hours", .duration(1...87_600, in: .hours), default: 168).value)
         }
     }
 
@@ -119,9 +120,9 @@ struct ReplicationKeys {
         ) =
             section.section("raft") { raft in
                 (
-                    raft.value("election_timeout_ms", .integer(50...60_000), default: 1000),
-                    raft.value("heartbeat_interval_ms", .integer(5...10_000), default: 100),
-                    raft.value("snapshot_interval", .integer(1...31_536_000), default: 3600).value,
+                    raft.value("election_timeout_ms", .duration(50...60_000, in: .milliseconds), default: 1000),
+                    raft.value("heartbeat_interval_ms", .duration(5...10_000, in: .milliseconds), default: 100),
+                    raft.value("snapshot_interval", .duration(1...31_536_000, in: .seconds), default: 3600).value,
                     raft.value("max_log_entries", .integer(100...1_000_000_000), default: 10_000).value,
                     raft.value(
                         "log_dir", .path, default: "\(dataDirectory)/raft/log", documentedDefault: "<data_dir>/raft/log"),
@@ -132,18 +133,22 @@ struct ReplicationKeys {
                 )
             }
         readConsistency = section.value("read_consistency", .choice(), default: .linearizable).value
-        stalenessMillisecondsMax = section.value("max_staleness_ms", .integer(1...3_600_000), default: 1000).value
+        stalenessMillisecondsMax =
+            section.value("max_staleness_ms", .duration(1...3_600_000, in: .milliseconds), default: 1000).value
         writeQuorum = section.value("write_quorum", .choice(), default: .majority).value
         batchSizeMax = section.value("max_batch_size", .integer(1...10_000), default: 100).value
-        batchTimeoutMilliseconds = section.value("batch_timeout_ms", .integer(1...10_000), default: 10).value
-        requestTimeoutMilliseconds = section.value("request_timeout_ms", .integer(100...600_000), default: 10_000).value
+        batchTimeoutMilliseconds =
+            section.value("batch_timeout_ms", .duration(1...10_000, in: .milliseconds), default: 10).value
+        requestTimeoutMilliseconds =
+            section.value("request_timeout_ms", .duration(100...600_000, in: .milliseconds), default: 10_000).value
         listenAddress = section.optional("listen_address", .listenAddress)
         clusterVersionMax = section.optional("cluster_version_max", .integer(1...1_000_000))?.value
         bodies = section.section("bodies") { bodies in
             ServerConfiguration.Bodies(
                 repairRateMebibytes: bodies.value("repair_rate_mib", .integer(1...100_000), default: 64).value,
-                orphanGraceSeconds: bodies.value("orphan_grace", .integer(1...31_536_000), default: 3600).value,
-                scrubPeriodSeconds: bodies.value("scrub_period", .integer(0...315_360_000), default: 604_800).value)
+                orphanGraceSeconds: bodies.value("orphan_grace", .duration(1...31_536_000, in: .seconds), default: 3600).value,
+                scrubPeriodSeconds: bodies.value("scrub_period", .duration(0...315_360_000, in: .seconds), default: 604_800)
+                    .value)
         }
         security = PeerSecurityKeys(reading: section)
     }

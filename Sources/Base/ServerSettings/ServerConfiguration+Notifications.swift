@@ -1,4 +1,5 @@
 package import Addresses
+import TextFormats
 
 extension ServerConfiguration {
     /// Whom buckets can tell of changes of their objects.
@@ -40,7 +41,7 @@ struct NotificationKeys {
                     secret: webhook.optional("secret", .secretKey),
                     secretFile: webhook.optional("secret_file", .file(CredentialFile.secretKey)),
                     authorityFile: webhook.optional("ca_file", .path),
-                    timeoutSeconds: webhook.value("timeout_seconds", .integer(1...300), default: 10).value)
+                    timeoutSeconds: webhook.value("timeout_seconds", .duration(1...300, in: .seconds), default: 10).value)
             }?.elements ?? []
     }
 

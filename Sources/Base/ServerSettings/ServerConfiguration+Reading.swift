@@ -122,13 +122,20 @@ struct S3Keys {
                     "max_connections_per_address", .integer(1...1_000_000), default: 1024
                 ).value,
                 bufferBytesMax: section.value("max_buffer_bytes", .integer(16 << 20...1 << 40), default: 256 << 20).value,
-                headTimeoutSeconds: section.value("head_timeout_seconds", .integer(1...3600), default: 30).value,
-                idleTimeoutSeconds: section.value("idle_timeout_seconds", .integer(1...86_400), default: 75).value,
-                readTimeoutSeconds: section.value("read_timeout_seconds", .integer(1...3600), default: 60).value,
-                shutdownTimeoutSeconds: section.value("shutdown_timeout_seconds", .integer(0...3600), default: 20).value,
-                drainSeconds: section.value("drain_seconds", .integer(0...3600), default: 0).value,
-                overloadDelayMilliseconds: section.value("overload_delay_ms", .integer(0...60_000), default: 25).value,
-                overloadWaitMilliseconds: section.value("overload_wait_ms", .integer(0...60_000), default: 10_000).value
+                headTimeoutSeconds: section.value("head_timeout_seconds", .duration(1...3600, in: .seconds), default: 30).value,
+                idleTimeoutSeconds: section.value("idle_timeout_seconds", .duration(1...86_400, in: .seconds), default: 75)
+                    .value,
+                readTimeoutSeconds: section.value("read_timeout_seconds", .duration(1...3600, in: .seconds), default: 60).value,
+                shutdownTimeoutSeconds: section.value(
+                    "shutdown_timeout_seconds", .duration(0...3600, in: .seconds), default: 20
+                ).value,
+                drainSeconds: section.value("drain_seconds", .duration(0...3600, in: .seconds), default: 0).value,
+                overloadDelayMilliseconds: section.value(
+                    "overload_delay_ms", .duration(0...60_000, in: .milliseconds), default: 25
+                ).value,
+                overloadWaitMilliseconds: section.value(
+                    "overload_wait_ms", .duration(0...60_000, in: .milliseconds), default: 10_000
+                ).value
             )
         }
     }

@@ -1,4 +1,5 @@
 package import Addresses
+import TextFormats
 
 extension ServerConfiguration {
     /// An outside store. The rules for its names are the library's, which the server applies as a `Check`.
@@ -34,8 +35,8 @@ extension ServerConfiguration {
             if let authority { reader.checkReadable(authority) }
             authorityFile = authority?.value
             storageClass = section.optional("storage_class", .text("name"))?.value
-            keepDays = section.value("keep_days", .integer(1...3650), default: 7).value
-            timeoutSeconds = section.value("timeout_seconds", .integer(1...600), default: 30).value
+            keepDays = section.value("keep_days", .duration(1...3650, in: .days), default: 7).value
+            timeoutSeconds = section.value("timeout_seconds", .duration(1...600, in: .seconds), default: 30).value
             guard let name, let url, let bucket, let credentials else { return nil }
             (self.name, self.url, self.bucket) = (name.value, url.value, bucket.value)
             self.credentials = credentials
