@@ -1506,6 +1506,17 @@ components:
         outside: { $ref: "#/components/schemas/Outside" }
         coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
+        last_backup:
+          type: object
+          description: The newest backup that has reached its target, and from which every object can be restored.
+          required: [id, created, age_seconds, index, bytes, differential]
+          properties:
+            id: { type: string }
+            created: { type: string, description: When its state was captured. }
+            age_seconds: { type: integer, minimum: 0 }
+            index: { type: integer, minimum: 0, description: The last log entry in it. }
+            bytes: { type: integer, minimum: 0 }
+            differential: { type: boolean }
         accounts_near_limit:
           type: array
           description: Up to 100 limits of accounts that are at least 90% used.

@@ -105,6 +105,7 @@ package struct AdminService: HTTPRequestHandler {
             (status.accountsNearLimit, status.waitingForMemory) = (summary?.accountsNearLimit, summary?.waitingForMemory)
             status.snapshotExport = snapshots?.export
             status.restore = snapshots?.restore
+            status.lastBackup = summary?.lastBackup
             status.programVersion = version
             return json(.ok, status, request)
         case .version: return json(.ok, ["name": "rustfs-metadata", "version": version], request)

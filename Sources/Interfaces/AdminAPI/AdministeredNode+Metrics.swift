@@ -14,6 +14,7 @@ extension AdministeredNode {
     package func samples() async -> [MetricSample] {
         let stored = try? await read(.eventual) { reader throws(MetadataReadError) in
             try lifecycleSamples(reader) + quotaSamples(reader) + coordinationSamples(reader) + accountSamples(reader)
+                + backupSamples(reader)
         }
         let figures = lifecycleWorker.figures
         let own: [MetricSample] = [
@@ -30,6 +31,12 @@ extension AdministeredNode {
             .gauge("client_memory_waiting_requests", "Requests that wait in line for memory.", budget.waitingCount),
         ]
         return own + (stored ?? [])
+    }
+
+    private func backupSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
+        let age: Double = try lastBackup(in: reader).map { Double($0.ageSeconds) } ?? .infinity
+        let help = "The age of the last good backup, or +Inf if there is none."
+        return [.gauge("backup_age_seconds", help, age)]
     }
 
     private func accountSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {

@@ -5,10 +5,11 @@ import HTTP1Server
 import KeyValueStore
 import MetadataState
 import ServerSettings
+import TextFormats
 
 package typealias ControlSummary = (
     lifecycle: LifecycleDocument, quotasNearLimit: [QuotaDocument], coordination: CoordinationDocument,
-    outside: OutsideDocument?, accountsNearLimit: [AccountUseDocument], waitingForMemory: Int
+    outside: OutsideDocument?, accountsNearLimit: [AccountUseDocument], waitingForMemory: Int, lastBackup: LastBackupDocument?
 )
 
 extension AdministeredNode {
@@ -48,8 +49,16 @@ extension AdministeredNode {
         let counts = try coordination(in: reader)
         return (
             status, Array(nearLimit), counts, outside.stores.isEmpty ? nil : outside,
-            Array(accounts.prefix(Self.summaryQuotaCountMax)), budget.waitingCount
+            Array(accounts.prefix(Self.summaryQuotaCountMax)), budget.waitingCount, try lastBackup(in: reader)
         )
+    }
+
+    func lastBackup(in reader: Reader) throws(MetadataReadError) -> LastBackupDocument? {
+        guard let last = try reader.lastBackup() else { return nil }
+        return LastBackupDocument(
+            id: last.id, created: ISODate.text(milliseconds: last.createdMilliseconds),
+            ageSeconds: last.ageSeconds(at: engine.time.now), index: last.index, bytes: last.byteCount,
+            differential: last.isDifferential)
     }
 
     func coordination(in reader: Reader) throws(MetadataReadError) -> CoordinationDocument {

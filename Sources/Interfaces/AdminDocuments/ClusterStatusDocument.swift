@@ -192,6 +192,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var lifecycle: LifecycleDocument?
     package var quotasNearLimit: [QuotaDocument]?
     package var accountsNearLimit: [AccountUseDocument]?
+    package var lastBackup: LastBackupDocument?
     /// Requests on this node.
     package var waitingForMemory: Int?
     package var coordination: CoordinationDocument?

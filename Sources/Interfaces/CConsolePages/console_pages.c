@@ -17,6 +17,9 @@ static const console_page pages[] = {
     {"autopilot.js", (const unsigned char[]){
 #embed "pages/autopilot.js"
     , 0}},
+    {"backups.js", (const unsigned char[]){
+#embed "pages/backups.js"
+    , 0}},
     {"bucket-list.js", (const unsigned char[]){
 #embed "pages/bucket-list.js"
     , 0}},

@@ -151,6 +151,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
                 bodiesHeld: settings.heldBodyCount(), throttledRequests: admin.throttledRequestCount, time: now,
                 history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle, outside: summary?.outside,
                 partTasks: summary?.coordination.partTasks, waitingForMemory: summary?.waitingForMemory,
+                lastBackup: summary?.lastBackup,
                 quotasNearLimit: mayAdminister ? summary?.quotasNearLimit : nil,
                 accountsNearLimit: mayAdminister ? summary?.accountsNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
@@ -225,6 +226,7 @@ private struct Overview: Encodable {
     var outside: OutsideDocument?
     var partTasks: UInt64?
     var waitingForMemory: Int?
+    var lastBackup: LastBackupDocument?
     /// Only for administrators, because these have figures of every account.
     var quotasNearLimit: [QuotaDocument]?
     var accountsNearLimit: [AccountUseDocument]?

@@ -48,6 +48,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let tenants = ClusterVersion(14)
     /// Promotions and reinstatements have an order, from which revisions and version ids derive.
     package static let epochs = ClusterVersion(14)
+    /// The state records the last good backup (`NoteBackup`).
+    package static let lastBackup = ClusterVersion(14)
     /// What this build knows.
     package static let newest = ClusterVersion(14)
 

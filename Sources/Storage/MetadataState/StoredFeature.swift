@@ -22,6 +22,8 @@ package enum StoredFeature: Sendable {
     case userLeases
     /// Changes of single limits of a quota, and conditional changes of a bucket's place.
     case amendments
+    /// The record of the last good backup.
+    case lastBackup
 
     package var neededVersion: ClusterVersion {
         switch self {
@@ -36,6 +38,7 @@ package enum StoredFeature: Sendable {
         case .partLists: .tenants
         case .userLeases: .tenants
         case .amendments: .tenants
+        case .lastBackup: .lastBackup
         }
     }
 }

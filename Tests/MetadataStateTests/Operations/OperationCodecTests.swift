@@ -117,6 +117,7 @@ import Testing
         FenceRequest(attempt: RequestAttempt(IdempotencyToken(high: 1, low: 2, parameters: 3), number: 4, account: "a")).change,
         .tidyParts(.run([PartTask.ID(.releaseList, UploadID(position: CommitPosition(index: 3, offset: 4)))])),
         .tidyParts(.link(bucket: "b", key: Sample.key("k"), position: CommitPosition(index: 3, offset: 4))),
+        NoteBackup(LastBackup(id: "a", createdMilliseconds: 1, index: 2, byteCount: 3, isDifferential: true)).change,
         .abandonBodies([]),
         .abandonBodies([BodyID(origin: 1, sequence: 2), BodyID(origin: .max, sequence: 0)]),
     ]

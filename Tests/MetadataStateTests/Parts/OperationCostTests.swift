@@ -231,6 +231,8 @@ import Testing
         case .countMetadata:
             return CountMetadata(quotaKey: KeySchema.quota(of: try harness.bucket().id), epoch: 0, inherited: 0).change
         case .pauseLifecycle: return PauseLifecycle(true).change
+        case .noteBackup:
+            return NoteBackup(LastBackup(id: "a", createdMilliseconds: 1, index: 2, byteCount: 3, isDifferential: true)).change
         case .markTime: return MarkTime(TimeMark(milliseconds: 5000)).change
         case .grantLease, .grantUserLease: return Sample.grant.change
         case .claimLeases: return ClaimLeases().change

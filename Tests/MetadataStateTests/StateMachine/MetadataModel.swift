@@ -150,6 +150,7 @@ struct MetadataModel: Equatable {
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects,
             .pauseLifecycle,
+            .noteBackup,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
             .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
@@ -239,6 +240,7 @@ struct MetadataModel: Equatable {
                 cursors[request.name] = request.position
                 return .success(.done)
             case .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects, .pauseLifecycle, .markTime,
+                .noteBackup,
                 .rewrapKey, .readObject,
                 .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
                 .forgetRequests, .outside, .tidyParts, .recoverBodies:

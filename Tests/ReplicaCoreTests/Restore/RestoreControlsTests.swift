@@ -140,4 +140,22 @@ struct RestoreControlsTests {
         #expect(try reader.lifecycleState().isPaused == (hasRules || wasPaused))
         #expect(try reader.timeMark()?.milliseconds == 900)
     }
+
+    @Test("The last good backup is the one with the most of the log, despite wrong clocks, late notes and a restore")
+    func lastBackup() throws {
+        func backup(_ index: UInt64, at time: UInt64) -> LastBackup {
+            LastBackup(id: "\(index)", createdMilliseconds: time, index: index, byteCount: 1, isDifferential: false)
+        }
+        var bench = try RestoreBench(version: .lastBackup)
+        try bench.make(.noteBackup(NoteBackup(backup(1, at: 9_000))))
+        let file = try bench.backup()
+        try bench.make(.noteBackup(NoteBackup(backup(3, at: 5_000))))
+        try bench.make(.noteBackup(NoteBackup(backup(2, at: 7_000))))
+        try bench.restore(file)
+        try bench.check()
+        let last = try MetadataReader(bench.store.makeSnapshot(), tier: .all).lastBackup()
+        #expect(last == backup(3, at: 5_000))
+        #expect(last?.ageSeconds(at: 8_000) == 3)
+        #expect(last?.ageSeconds(at: 1_000) == 4)
+    }
 }

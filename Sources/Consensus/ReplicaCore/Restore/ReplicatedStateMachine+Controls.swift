@@ -60,6 +60,10 @@ extension MetadataStateMachine {
         var changes: [MetadataChange] = []
         if isPaused != (saved?.isPaused ?? false) { changes.append(.pauseLifecycle(PauseLifecycle(isPaused))) }
         if let mark { changes.append(.markTime(MarkTime(mark))) }
+        // A file knows only the backups before it.
+        if let backup = try StoredRecords.read(old, KeySchema.lastBackup, in: KeySchema.system, LastBackup.decode) {
+            changes.append(.noteBackup(NoteBackup(backup)))
+        }
         if changes.isEmpty { return }
         var effects = ApplyEffects()
         let operation = MetadataOperation(opID: 0, timestamp: mark?.milliseconds ?? 0, payload: .batchOps(changes))

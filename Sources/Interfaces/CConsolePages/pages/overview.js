@@ -1,6 +1,7 @@
 // The cluster as this node sees it, what is wrong with it, and the last hour.
 import {overview, session} from "./api.js";
 import {autopilotProblems, tenantProblems} from "./autopilot.js";
+import {backupLine, backupProblems} from "./backups.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {limitProblems, quotaProblems} from "./quotas.js";
@@ -24,11 +25,11 @@ export async function cluster(_, signal) {
     history = [...history, ...state.history].filter(point => point.time > state.time - 3600);
     const {sites, autopilot, epoch} = state.node.cluster ?? {};
     const found = [
-      ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state),
+      ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state), ...backupProblems(state.last_backup),
       ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit), ...limitProblems(state),
     ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
-    update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`), epoch && h("p.quiet", `Epoch: ${epoch}`));
+    update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`), epoch && h("p.quiet", `Epoch: ${epoch}`), backupLine(state));
     update(plots, charts.map(each => chart(...each, history)));
     return state.node;
   }

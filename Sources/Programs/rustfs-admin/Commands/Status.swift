@@ -85,6 +85,14 @@ struct Status: AdminCommand {
 
     private static func commonLines(_ status: ClusterStatusDocument) -> [String] {
         var lines: [String] = []
+        if let last = status.lastBackup {
+            let age = Amount.duration(milliseconds: min(last.ageSeconds, .max / 1000) * 1000)
+            let details = "\(last.created), \(last.differential ? "differential" : "full"), \(Amount.bytes(last.bytes))"
+            lines += ["", "Last good backup: \(age) ago (\(details))\(last.isOverdue ? ", OVERDUE" : "")"]
+        } else if status.lifecycle != nil {
+            // Without `lifecycle`, the node could not read its state.
+            lines += ["", "Last good backup: none recorded"]
+        }
         if let outside = status.outside { lines += [""] + outside.lines }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines

@@ -57,6 +57,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case countMetadata = 51
     case fenceOwnedRequest = 52
     case amendQuota = 53
+    case noteBackup = 54
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -101,6 +102,7 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case outside(OutsideChange)
     case recoverBodies([BodyID])
     case tidyParts(TidyParts)
+    case noteBackup(NoteBackup)
 }
 
 extension MetadataChange {
@@ -147,6 +149,7 @@ extension MetadataChange {
         case .outside(let request): visitor.visit(request)
         case .recoverBodies(let ids): visitor.visit(RecoverBodies(ids: ids))
         case .tidyParts(let request): visitor.visit(request)
+        case .noteBackup(let request): visitor.visit(request)
         }
     }
 
@@ -193,6 +196,7 @@ extension MetadataChange {
         case .outside: try OutsideChange(from: &decoder).change
         case .recoverBodies: try RecoverBodies(from: &decoder).change
         case .tidyParts: try TidyParts(from: &decoder).change
+        case .noteBackup: try NoteBackup(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

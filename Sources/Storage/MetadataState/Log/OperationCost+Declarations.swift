@@ -152,6 +152,7 @@ extension TrimChanges { var cost: OperationCost { .update * 2 } }
 extension SetCursor { var cost: OperationCost { .update * 2 + OperationCost(steps: 1, bytes: 256) * CursorLimits.countMax } }
 extension PauseLifecycle { var cost: OperationCost { .update } }
 extension CountMetadata { var cost: OperationCost { .update * 3 } }
+extension NoteBackup { var cost: OperationCost { .update } }
 extension MarkTime { var cost: OperationCost { .update } }
 extension AbandonBodies { var cost: OperationCost { .update * (2 * ids.count) } }
 extension RecoverBodies { var cost: OperationCost { .update * ids.count } }

@@ -5,6 +5,10 @@ extension MetadataReader {
         try record(KeySchema.timeMark, in: KeySchema.system, TimeMark.decode)
     }
 
+    package func lastBackup() throws(MetadataReadError) -> LastBackup? {
+        try record(KeySchema.lastBackup, in: KeySchema.system, LastBackup.decode)
+    }
+
     package func lifecycleState() throws(MetadataReadError) -> LifecycleState {
         try record(KeySchema.lifecycleState, in: KeySchema.system, LifecycleState.decode) ?? LifecycleState()
     }

@@ -140,6 +140,7 @@ package enum KeySchema {
     /// Above all cursors: "0" follows "/".
     package static let pastCursors = Array("cursor0".utf8)
 
+    package static let lastBackup = Array("backup".utf8)
     package static let timeMark = Array("time".utf8)
     package static let lifecycleState = Array("lifecycle".utf8)
     package static let lifecyclePrefix = Array("lifecycle/".utf8)

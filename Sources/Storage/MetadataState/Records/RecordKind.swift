@@ -60,7 +60,7 @@ package enum RecordKind: CaseIterable, Sendable {
     private static let singleKeys: [[UInt8]] = [
         KeySchema.applied, KeySchema.format, KeySchema.nextBucketID, KeySchema.accessState, KeySchema.changeHistory,
         KeySchema.timeMark, KeySchema.lifecycleState, KeySchema.coordination, KeySchema.leaseClock, KeySchema.outside,
-        KeySchema.metering,
+        KeySchema.metering, KeySchema.lastBackup,
     ]
 
     private static let prefixes: [(prefix: [UInt8], kind: RecordKind)] = [

@@ -344,6 +344,7 @@ package struct MetadataStateMachine {
         case .expireObjects(let request): try expireObjects(request, context, &writer, &effects)
         case .pauseLifecycle(let request): try pauseLifecycle(request, &writer)
         case .markTime(let request): try markTime(request, &writer)
+        case .noteBackup(let request): try noteBackup(request, &writer)
         case .rewrapKey(let request): try rewrapKey(request, &writer)
         case .readObject(let request): try readObject(request, writer)
         case .grantLease(let request): try grantLease(request, context, &writer)

@@ -3,7 +3,7 @@ import KeyValueStore
 extension StateChecker {
     /// Whether the key is that of a record that `checkControls` looks at.
     static func isControl(_ key: [UInt8]) -> Bool {
-        key == KeySchema.timeMark || key == KeySchema.metering || key == KeySchema.lifecycleState
+        key == KeySchema.timeMark || key == KeySchema.metering || key == KeySchema.lifecycleState || key == KeySchema.lastBackup
             || key.starts(with: KeySchema.lifecyclePrefix)
             || key.starts(with: KeySchema.bucketQuotaPrefix) || key.starts(with: KeySchema.accountQuotaPrefix)
     }
@@ -11,6 +11,7 @@ extension StateChecker {
     /// The buckets' controls agree with the records that they announce, and quotas with what they count. After `checkParts`.
     mutating func checkControls() throws(MetadataStoreFailure) {
         _ = try read(KeySchema.timeMark, in: KeySchema.system, TimeMark.decode)
+        _ = try read(KeySchema.lastBackup, in: KeySchema.system, LastBackup.decode)
         _ = try read(KeySchema.lifecycleState, in: KeySchema.system, LifecycleState.decode)
         var names: [[UInt8]] = []
         try scanKeys(KeySchema.buckets, from: [], to: [0xFF]) { names.append($0) }
