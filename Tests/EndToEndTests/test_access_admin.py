@@ -127,7 +127,7 @@ def test_keys(admin, server, tmp_path):
     soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=2)
     admin("key", "create", "--user", "erin", "--expires", soon.strftime("%Y-%m-%dT%H:%M:%SZ"))
     wait_for(lambda: "(expired)" in admin("user", "info", "erin"), what="the end of the key")
-    assert "days (90d)" in admin("key", "create", "--user", "erin", "--expires", "1w", code=64)
+    assert "with a unit" in admin("key", "create", "--user", "erin", "--expires", "1w", code=64)
     # Who names nobody does not get a key that may do everything.
     assert "--user or --root" in admin("key", "create", code=64)
     root = new_key(admin, "--root")

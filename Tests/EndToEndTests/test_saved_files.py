@@ -128,3 +128,24 @@ def test_without_a_likely_command_all_are_listed():
     run = rustfs_admin("bucket", "frobnicate")
     assert run.code == 64 and "Available commands: list, info, rewind" in run.err
     assert rustfs_admin("help", "user").code == 0 and rustfs_admin("user", "--help").code == 0
+
+
+def test_every_option_takes_the_same_durations(server, admin, s3, bucket, tmp_path):
+    iam = api(server, "iam")
+    admin("user", "create", "timed", "--timeout", "1m30s")
+    for text, seconds in ("1h30m", 5400), ("+12h", 43200), ("100000d", 8_640_000_000):
+        before = int(time.time())
+        key = json.loads(admin("key", "create", "--user", "timed", "--expires", text, "--output", "json"))["AccessKey"]
+        assert before <= datetime.datetime.fromisoformat(key["ExpirationDate"]).timestamp() - seconds <= time.time() + 1
+        iam.delete_access_key(UserName="timed", AccessKeyId=key["AccessKeyId"])
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": iam.get_user(UserName="timed")["User"]["Arn"]}}
+    (tmp_path / "trust").write_text(json.dumps({"Version": "2012-10-17", "Statement": [trust]}))
+    for text in "5400", "1h30m":
+        admin("role", "create", f"timed-{text}", tmp_path / "trust", "--max-session", text)
+        assert iam.get_role(RoleName=f"timed-{text}")["Role"]["MaxSessionDuration"] == 5400
+    s3.put_object(Bucket=bucket, Key="k")
+    s3.put_bucket_lifecycle_configuration(
+        Bucket=bucket, LifecycleConfiguration={"Rules": [{"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 5}}]})
+    assert ["1 object" in admin("lifecycle", "preview", bucket, "--in-days", text) for text in ("48h", "7d")] == [False, True]
+    for text, cause in ("1500ms", "whole number of seconds"), ("2d", "86400"), ("soon", "with a unit"):
+        assert cause in admin("user", "list", "--timeout", text, code=64)

@@ -39,8 +39,8 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Timeout in seconds. (default: 60; 3600 to add, replace or deeply verify nodes, and to switch or promote sites; 86400 for snapshots, rewinds and work on outside stores)",
-            valueName: "seconds"))
+            "How long to wait, like 30s or 5m. A plain number counts seconds. (default: 1m; 1h to add, replace or deeply verify nodes, and to switch or promote sites; 1d for snapshots, rewinds and work on outside stores)",
+            valueName: "duration"), transform: DurationArgument.seconds)
     var timeout: Int?
 
     mutating func validate() throws {

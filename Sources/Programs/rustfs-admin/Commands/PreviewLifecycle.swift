@@ -23,7 +23,7 @@ struct PreviewLifecycle: AdminCommand {
     @Option(help: ArgumentHelp("Preview a pass at a time like 2026-12-24T18:00:00Z. (default: now)", valueName: "time"))
     var at: String?
 
-    @Option(help: ArgumentHelp("Preview a pass this many days from now.", valueName: "days"))
+    @Option(help: ArgumentHelp("Preview a pass this many days from now.", valueName: "days"), transform: DurationArgument.days)
     var inDays: UInt64?
 
     @Option(help: ArgumentHelp("List at most this many items. The totals count all of them.", valueName: "count"))

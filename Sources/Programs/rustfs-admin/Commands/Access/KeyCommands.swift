@@ -63,8 +63,7 @@ struct CreateKey: AccessCommand {
 }
 
 private enum Expiration {
-    private static let secondsByUnit: [Character: Int] = ["h": 3600, "d": 86_400]
-    private static let countMax = 100_000
+    private static let millisecondsMax: UInt64 = 100_000 * 86_400_000
 
     /// - Parameter text: `12h`, `90d`, or a time, which the server reads.
     @Sendable
@@ -74,10 +73,13 @@ private enum Expiration {
             throw ValidationError("add a time zone: Z for UTC, or an offset like +01:00")
         }
         if text.contains("-") { return text }
-        guard let seconds = text.last.flatMap({ secondsByUnit[$0] }), let count = Int(text.dropLast()),
-            (1...countMax).contains(count)
-        else { throw ValidationError("specify hours (12h), days (90d) or a time (2030-12-31T23:59:59Z)") }
-        return Date(timeIntervalSinceNow: Double(count * seconds)).ISO8601Format()
+        guard let length = WrittenDuration.milliseconds(text) else {
+            throw ValidationError("Use \(WrittenDuration.form), or a time like 2030-12-31T23:59:59Z.")
+        }
+        guard length >= 1000, length <= millisecondsMax else {
+            throw ValidationError("Use a duration from 1s to \(DurationArgument.text(millisecondsMax)).")
+        }
+        return Date(timeIntervalSinceNow: Double(length) / 1000).ISO8601Format()
     }
 }
 

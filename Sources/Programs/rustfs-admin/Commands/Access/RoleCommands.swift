@@ -21,7 +21,8 @@ struct CreateRole: AccessCommand {
     @Option(help: ArgumentHelp("Attach this policy to the role. May be repeated.", valueName: "name"))
     var policy: [String] = []
 
-    @Option(help: ArgumentHelp("Maximum session duration, 3600 to 43200. (default: 3600)", valueName: "seconds"))
+    @Option(
+        help: DurationArgument.help("The longest session, from 1h to 12h. (default: 1h)"), transform: DurationArgument.seconds)
     var maxSession: Int?
 
     @OptionGroup var options: AccessOptions
