@@ -134,6 +134,7 @@ let package = Package(
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
+        module("Sources/Interfaces/CInflate"),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
@@ -150,8 +151,8 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Authorization", "BodyIdentity", "Encryption", "Engines", "MetadataState", "S3API", "S3Requests",
-                "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "MetadataState", "S3API",
+                "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",
@@ -382,6 +383,7 @@ func tests(_ path: String, _ imports: [String] = []) -> Target {
 
 for target in package.targets {
     if target.name == "CConsolePages" { target.exclude = ["pages"] }
+    if target.name == "CInflate" { target.linkerSettings = [.linkedLibrary("z")] }
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
 
@@ -404,7 +406,9 @@ for target in package.targets where target.name == "rustfs-metadata" {
 
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
-where ![.system, .plugin].contains(target.type) && !["CChecksum", "CConsolePages", "CRocksDBLogger"].contains(target.name) {
+where ![.system, .plugin].contains(target.type)
+    && !["CChecksum", "CConsolePages", "CInflate", "CRocksDBLogger"].contains(target.name)
+{
     target.swiftSettings =
         (target.swiftSettings ?? []) + [
             .enableUpcomingFeature("ExistentialAny"),

@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import subprocess
 import types
+import zipfile
 
 import pytest
 
@@ -144,11 +145,40 @@ def test_users_of_minio_keep_their_keys_and_get_no_more_rights(source, server, t
     assert {"policy photos", "group team", "user ann"} <= set(failures(migrate(source, server, "photos", "--minio-iam", broken, code=1)))
     assert answers("ann", "ann-secret-1") == [403] * 3
 
-    for _ in range(2):
-        assert list(failures(migrate(source, server, "photos", "--minio-iam", EXPORT, code=1))) == ["key rootservice"]
+    for export in packed(tmp_path / "mc.zip"), EXPORT, packed(tmp_path / "edited.zip", ["a\\"], "utf-16", zipfile.ZIP_STORED):
+        assert list(failures(migrate(source, server, "photos", "--minio-iam", export, code=1))) == ["key rootservice"]
     assert answers("ann", "ann-secret-1") == answers("annservice", "annservice-secret") == [200, 200, 403]
     assert answers("annnarrow", "annnarrow-secret") == [200, 403, 403]
     assert answers("ben", "ben-secret-1") == [403] * 3
+
+
+def packed(path, folders=("iam-assets/",), encoding="utf-8", method=zipfile.ZIP_DEFLATED):
+    """Written without seeking, as MinIO does, so that the sizes follow the data."""
+    with path.open("wb") as out, zipfile.ZipFile(types.SimpleNamespace(write=out.write, flush=out.flush), "w", method) as archive:
+        for folder in folders:
+            for file in EXPORT.iterdir():
+                archive.writestr(folder + file.name, file.read_text().encode(encoding))
+    return path
+
+
+def test_a_bad_export_is_explained_and_copies_nobody(source, server, tmp_path):
+    path = tmp_path / "export.zip"
+    good = packed(path).read_bytes()
+
+    def with_field(offset, value):
+        start = good.rindex(b"iam-assets/svcaccts.json") - 46 + offset
+        return good[:start] + value.to_bytes(4, "little") + good[start + 4:]
+
+    flags, checksum, packed_size, size, place = 8, 16, 20, 24, 42
+    for content, cause in (
+        (b"{}", "not a zip"), (b"PK", "truncated"), (good[:-30], "truncated"), (with_field(flags, 1), "encryption"),
+        (with_field(checksum, 0), "damaged"), (with_field(packed_size, 1 << 31), "damaged"), (with_field(place, 1 << 31), "damaged"),
+        (with_field(size, 10), "damaged"), (with_field(size, 1 << 31), "larger than"),
+        (packed(path, []).read_bytes(), "is missing"), (packed(path, ["old/", "new/"]).read_bytes(), "more than once"),
+    ):
+        path.write_bytes(content)
+        assert cause in str(migrate(source, server, "absent", "--minio-iam", path, code=66))
+    assert make_client(server, "root", "iam").list_users()["Users"] == []
 
 
 def edit(export, name, change):

@@ -176,13 +176,16 @@ def test_keys_that_minio_hides_are_reported_and_taken_by_name(source, server, s3
     assert keys(s3, bucket) == ["a", "z"]
 
     names = tmp_path / "names"
-    names.write_text(f"{bucket}/a/b\r\n{bucket}/z\n")
-    for copied in (1, 0):
+    for copied, text, encoding in (
+        (1, f"\r\n  {bucket}/a/b\r\n \t\r\n# drive 2\r\n\ufeff{bucket}/z\r\n", "utf-16"), (0, f"s3://{bucket}/a/b\r./{bucket}/z", "utf-8"),
+    ):
+        names.write_bytes(text.encode(encoding))
         report = migrate(source, server, bucket, "--unlisted", names)
         assert (report["copied"], list(entries(report, "remarks"))) == (copied, [f"{bucket}/a/b"])
     assert read(s3, bucket, "a/b") == b"hidden"
 
     names.write_text(f"{bucket}/absent\n")
     assert list(entries(migrate(source, server, bucket, "--unlisted", names, code=1), "failures")) == [f"{bucket}/absent"]
-    names.write_text("no slash\n")
-    assert "Line 1" in str(migrate(source, server, bucket, "--unlisted", names, code=66))
+    for text in "no slash\n", f'"{bucket}/a/b"\n':
+        names.write_text(text)
+        assert "Line 1" in str(migrate(source, server, bucket, "--unlisted", names, code=66))

@@ -255,6 +255,7 @@ def test_after_a_migration_everybody_has_the_same_rights_or_the_report_says_what
     concerning = populate(source)
     # What `mc admin cluster iam export` asks for.
     export = raw(source, "GET", "/minio/admin/v3/export-iam", access_key=KEYS[0], secret_key=KEYS[1])
+    (tmp_path / "export.zip").write_bytes(export.body)
     zipfile.ZipFile(io.BytesIO(export.body)).extractall(tmp_path)
     server = own_server.start()
 
@@ -266,7 +267,7 @@ def test_after_a_migration_everybody_has_the_same_rights_or_the_report_says_what
 
     # Without an export, the command has to find out that the source is MinIO.
     migrate()
-    report = migrate("--minio-iam", tmp_path / "iam-assets")
+    report = migrate("--minio-iam", tmp_path / "export.zip")
     assert not [each for each in report["remarks"] if "differs" in each["why"]]
     assert migrate("--minio-iam", tmp_path / "iam-assets") == report
 

@@ -2,27 +2,36 @@ import Foundation
 import MetadataState
 import NIOHTTP1
 import S3Requests
+import SavedFiles
 import Synchronization
+import TextFormats
 
 /// Names of keys that the source may leave out of its listings.
 ///
 /// MinIO stores `a/b` inside the folder of an object `a`, and does not look into that folder when it lists. It serves such a key by name,
 /// but no request of S3 reveals the name: only its drives and its statistics know of it.
 package struct UnlistedKeys: Sendable {
+    /// Over ten million keys, which are all kept in memory.
+    private static let byteCountMax = 1 << 30
+
     private var keys: [String: Set<ObjectKey>] = [:]
 
     /// - Parameter file: has a line `bucket/key` for each, and may be empty.
     package init(file: String) throws {
         let bytes: [UInt8]
-        do { bytes = Array(try FileHandle(forReadingFrom: URL(fileURLWithPath: file)).readToEnd() ?? Data()) } catch {
-            throw MigrationError("The file '\(file)' cannot be read: \(error.localizedDescription)")
+        do { bytes = Array(try SavedFile(file, byteCountMax: Self.byteCountMax).text().utf8) } catch {
+            throw MigrationError("The file '\(file)' \(error)")
         }
-        let lines = bytes.dropFirst(bytes.starts(with: "\u{FEFF}".utf8) ? 3 : 0)
-            .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        for (index, whole) in lines.enumerated() {
-            let line = whole.last == UInt8(ascii: "\r") ? whole.dropLast() : whole
-            if line.isEmpty { continue }
+        let lineEnd = bytes.contains(UInt8(ascii: "\n")) ? UInt8(ascii: "\n") : UInt8(ascii: "\r")
+        for (index, whole) in bytes.split(separator: lineEnd, omittingEmptySubsequences: false).enumerated() {
+            // Spaces at the end belong to the key.
+            var line = ArraySlice(String(decoding: whole, as: UTF8.self).withoutLeadingSpace.utf8)
+            if line.last == UInt8(ascii: "\r") { line.removeLast() }
+            if line.isEmpty || line.first == UInt8(ascii: "#") { continue }
+            for start in ["s3://", "./"] where line.starts(with: start.utf8) { line.removeFirst(start.utf8.count) }
+            // A quote or another column must not pass for the name of a bucket that is not being copied.
             guard let slash = line.firstIndex(of: UInt8(ascii: "/")), slash > line.startIndex,
+                line[..<slash].allSatisfy({ $0.isLetterOrDigit(or: ".-_+") }),
                 let key = try? ObjectKey(Array(line[(slash + 1)...]))
             else { throw MigrationError("Line \(index + 1) of '\(file)' is not of the form bucket/key.") }
             keys[Array(line[..<slash]).text, default: []].insert(key)

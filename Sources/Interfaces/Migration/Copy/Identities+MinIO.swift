@@ -2,21 +2,12 @@ import Foundation
 import S3Requests
 
 extension Identities {
-    /// A hundred thousand users have less.
-    private static let fileByteCountMax = 64 << 20
     /// Every MinIO has them. They are copied only if somebody has them.
     private static let builtInPolicies: Set = ["consoleAdmin", "diagnostics", "readonly", "readwrite", "writeonly"]
     private static let denialOfAll = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 
-    /// - Parameter directory: `iam-assets` of the archive that `mc admin cluster iam export` writes.
-    package init(minIOExport directory: String, log: MigrationLog) throws {
-        func file(_ name: String) throws -> [String: [String: Any]] {
-            let path = "\(directory)/\(name).json"
-            guard let data = try? FileHandle(forReadingAtPath: path)?.read(upToCount: Self.fileByteCountMax),
-                let entries = try? JSONSerialization.jsonObject(with: data) as? [String: [String: Any]]
-            else { throw MigrationError("'\(path)' cannot be read, or is not part of an unpacked MinIO export.") }
-            return entries
-        }
+    package init(minIOExport path: String, log: MigrationLog) throws {
+        let file = try MinIOExport(path).entries(of:)
         self.init()
         prefixOfHidingPolicies = "minio-"
         var used: Set<String> = []

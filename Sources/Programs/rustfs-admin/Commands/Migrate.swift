@@ -42,8 +42,8 @@ struct Migrate: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Copy users, keys, groups and policies from the iam-assets folder of `mc admin cluster iam export`.",
-            valueName: "folder"))
+            "Copy users, keys, groups and policies from the zip of `mc admin cluster iam export`, or its unpacked folder.",
+            valueName: "path"))
     var minioIam: String?
 
     @Option(help: ArgumentHelp("Copy users, groups and policies from this IAM API endpoint.", valueName: "url"))
