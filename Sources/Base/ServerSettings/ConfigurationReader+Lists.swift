@@ -14,6 +14,7 @@ extension ConfigurationSection {
                 parse(RawScalar(text: String(item), isPlain: true), key: key, type, origin: origin)
             }
         }
+        for item in found { show(item.value, type, at: key) }
         return found
     }
 

@@ -12,6 +12,7 @@ final class ConfigurationReader {
     let flags: [String: String]
     private(set) var diagnostics: [ConfigurationDiagnostic] = []
     private(set) var knownKeys: [ConfigurationKey] = []
+    private(set) var shown = ShownSettings()
     /// Of the values that something gave, by key.
     private var origins: [String: ConfigurationOrigin] = [:]
     private var isRecordingOnly = false
@@ -45,6 +46,11 @@ final class ConfigurationReader {
             guard diagnostic.severity == .error, let refused = diagnostic.key else { return false }
             return refused.hasPrefix(key) || key.hasPrefix(refused)
         }
+    }
+
+    /// Notes a value that is in effect.
+    func show<Value>(_ value: Value, _ type: ValueType<Value>, at key: String) {
+        if !isRecordingOnly { shown.add(value, type, at: key) }
     }
 
     func locate(_ key: String, at origin: ConfigurationOrigin) { origins[key] = origin }
@@ -170,8 +176,9 @@ extension ConfigurationSection {
         environment variable: String? = nil, flag: String? = nil
     ) -> Located<Value> {
         let documented = documentedDefault ?? type.write(defaultValue)
-        return given(key, type, documentedDefault: documented, environment: variable, flag: flag)
-            ?? Located(value: defaultValue, key: join(path, key), origin: .builtIn)
+        if let found = given(key, type, documentedDefault: documented, environment: variable, flag: flag) { return found }
+        show(defaultValue, type, at: key)
+        return Located(value: defaultValue, key: join(path, key), origin: .builtIn)
     }
 
     /// As above for a key without a default.
@@ -198,9 +205,14 @@ extension ConfigurationSection {
         for (text, origin) in overrides(environment: variable, flag: flag) {
             found = parse(RawScalar(text: text, isPlain: true), key: key, type, origin: origin) ?? found
         }
-        if let found { reader.locate(found.key, at: found.origin) }
+        if let found {
+            reader.locate(found.key, at: found.origin)
+            show(found.value, type, at: key)
+        }
         return found
     }
+
+    func show<Value>(_ value: Value, _ type: ValueType<Value>, at key: String) { reader.show(value, type, at: join(path, key)) }
 
     /// Notes that a configuration may have the key.
     func record(

@@ -6,6 +6,8 @@ package struct LoadedConfiguration: Sendable, Equatable {
     package var configuration: ServerConfiguration
     /// Warnings and notes, in the order of the file.
     package var remarks: [ConfigurationDiagnostic]
+    /// The values in effect by their keys, with everything hidden that may be a secret.
+    package var shownSettings: [String: String]
 }
 
 extension ServerConfiguration {
@@ -49,7 +51,7 @@ extension ServerConfiguration {
         reader.adviseHardening(of: configuration, root: root)
         let diagnostics = reader.diagnosticsInOrder()
         guard diagnostics.first?.severity != .error else { throw InvalidConfiguration(diagnostics: diagnostics) }
-        return LoadedConfiguration(configuration: configuration, remarks: diagnostics)
+        return LoadedConfiguration(configuration: configuration, remarks: diagnostics, shownSettings: reader.shown.byKey)
     }
 
     /// Every key that a file may have, in the order of the documentation.

@@ -26,6 +26,9 @@ extension ServedEngine {
     func isDispensable() async -> Bool {
         guard let status = await (self as? ReplicatedEngine)?.clusterStatus() else { return false }
         let voters = status.nodes.filter(\.isVoter)
-        return voters.count { $0.id != status.nodeId && $0.status == "healthy" } > voters.count / 2
+        // Replicas fill up together, and are then stopped one by one to get larger disks.
+        let isFull = status.node(status.nodeId)?.problems?.contains { $0.code == "disk_full" } ?? false
+        let able = voters.filter { $0.status == "healthy" || isFull && $0.problems?.map(\.code) == ["disk_full"] }
+        return able.count { $0.id != status.nodeId } > voters.count / 2
     }
 }

@@ -33,6 +33,22 @@ struct TakeoverTests {
         try cluster.run { cluster.leadersConfiguration.voters.contains(NodeID(4)) }
     }
 
+    @Test("A full cluster is shown as unhealthy, keeps its voters and its leader, and still replaces a dead voter")
+    func fullCluster() throws {
+        let cluster = try TestCluster.east(learners: ["east"])
+        let leader = try #require(cluster.leader)
+        observe(.disk(isFull: true), on: cluster.nodes, in: cluster)
+        try cluster.change(.setPlan(TestCluster.quickPlan()))
+        cluster.run(milliseconds: 3500)
+        #expect(leader.replica?.local.shownStatus(of: NodeID(4), at: cluster.now) == .unhealthy)
+        #expect(cluster.leader?.node == leader.node)
+        #expect(cluster.leadersConfiguration.voters.map(\.rawValue) == [1, 2, 3])
+        cluster.followers[0].crash()
+        try cluster.run { cluster.leadersConfiguration.voters.contains(NodeID(4)) }
+        observe(.disk(isFull: false), on: [cluster[4]], in: cluster)
+        #expect(leader.replica?.local.shownStatus(of: NodeID(4), at: cluster.now) == .healthy)
+    }
+
     @Test("A switch passes over a healthy member that lacks a key, even if all have lost another one")
     func switches() throws {
         let cluster = try TestCluster.east(learners: ["west", "west", "west"])

@@ -8,6 +8,7 @@ struct OwnHealth: Sendable {
     var configuredAddress: [UInt8] = []
     var isMasterKeyMissing = false
     var isOutsideStoreMissing = false
+    var isDiskFull = false
     /// A leader has referred to entries that this node had acknowledged, and does not have.
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
@@ -55,6 +56,7 @@ extension LocalNode {
             if peers.own.isMasterKeyMissing { found.insert(.masterKeyMissing) }
             if peers.own.isOutsideStoreMissing { found.insert(.outsideStoreMissing) }
             if version >= .takeover { found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue)) }
+            if peers.own.isDiskFull || peers.own.lacks.contains(.diskSpace) { found.insert(.diskFull) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {
@@ -82,13 +84,21 @@ extension LocalNode {
         max(settings.unreachableMilliseconds, 3 * 10 * UInt64(settings.raft.heartbeatTicks))
     }
 
+    /// The status that operators see.
+    package func shownStatus(of peer: NodeID, at now: ClockReading) -> PeerStatus {
+        let status = status(of: peer, at: now)
+        return status == .healthy && problems(of: peer, at: now).contains(.diskFull) ? .unhealthy : status
+    }
+
+    /// The status for decisions, which weigh a full disk through `obstacles` instead. Replicas fill up together, and a full
+    /// cluster must still replace a dead voter and move its leader.
     /// - Parameter now: the clock's reading; this node itself is always heard.
     package func status(of peer: NodeID, at now: ClockReading) -> PeerStatus {
         let contact = contact(with: peer, at: now)
         guard contact.isAlive else { return contact }
         let problems = problems(of: peer, at: now)
         if problems.contains(.notReached), peer != id { return .unreachable }
-        return contact == .healthy && !problems.all.isEmpty ? .unhealthy : contact
+        return contact == .healthy && problems.all.contains(where: { $0 != .diskFull }) ? .unhealthy : contact
     }
 
     /// The committed entries that this node has not applied, if they keep it from being ready.
@@ -113,6 +123,7 @@ extension LocalNode {
         case .ownAddress(let address): if address.count <= Member.addressByteCountMax { peers.own.configuredAddress = address }
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
+        case .disk(let isFull): peers.own.isDiskFull = isFull
         case .lacks(let found, let examined): peers.own.lacks = peers.own.lacks.subtracting(examined).union(found)
         case .lostBodies(let exist): peers.own.hasLostBodies = exist
         case .noConnection(let node): searchAddress(of: node)

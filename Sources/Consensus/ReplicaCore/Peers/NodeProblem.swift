@@ -15,6 +15,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     case cloned = 10
     case rolledBack = 11
     case outsideStoreMissing = 12
+    case diskFull = 13
 
     /// For documents, labels of metrics, and the log.
     package var name: String {
@@ -32,6 +33,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .cloned: "cloned"
         case .rolledBack: "rolled_back"
         case .outsideStoreMissing: "outside_store_missing"
+        case .diskFull: "disk_full"
         }
     }
 
@@ -53,6 +55,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .cloned: "Two processes are running with copies of its data directory. Stop the copy."
         case .rolledBack: "It was started from an older copy of its data and has lost writes that it acknowledged. Replace it."
         case .outsideStoreMissing: "Its configuration lacks an outside store that is in use. Add the store and restart it."
+        case .diskFull: "Its disk is too full for some or all writes. Delete objects, or add space."
         }
     }
 
@@ -89,6 +92,8 @@ package enum HealthObservation: Hashable, Sendable {
     case masterKey(isMissing: Bool)
     /// Whether the state needs an outside store that this node's configuration lacks.
     case outsideStore(isMissing: Bool)
+    /// Whether one of this node's disks is too full for some writes.
+    case disk(isFull: Bool)
     /// What this node lacks, of the things that were looked at.
     case lacks(Lacks, among: Lacks)
     /// Whether the state has bodies that a promotion has marked as lost.

@@ -138,6 +138,8 @@ extension RaftNode {
     /// Tells the node whether users are refused for want of the master key, which only the layers above it can know.
     package func report(isMasterKeyMissing: Bool) { post(.event(.observed(.masterKey(isMissing: isMasterKeyMissing)))) }
 
+    package func report(isDiskFull: Bool) { post(.event(.observed(.disk(isFull: isDiskFull)))) }
+
     package func report(lacksOutsideStore: Bool) { post(.event(.observed(.outsideStore(isMissing: lacksOutsideStore)))) }
 
     package func report(_ lacks: Lacks, among examined: Lacks) { post(.event(.observed(.lacks(lacks, among: examined)))) }
@@ -227,7 +229,7 @@ extension RaftNode {
             return configuration.nodes.sorted { $0.id < $1.id }.map { node in
                 RaftNodeStatus.Peer(
                     id: node.id.rawValue, address: node.address, role: .none,
-                    status: replica.local.status(of: node.id, at: now),
+                    status: replica.local.shownStatus(of: node.id, at: now),
                     problems: replica.local.problems(of: node.id, at: now).all,
                     connectionError: transport.trouble(with: node.id.rawValue))
             }
@@ -235,7 +237,8 @@ extension RaftNode {
         return members.map { node in
             var peer = RaftNodeStatus.Peer(
                 id: node.rawValue, address: address(of: node), role: role(of: node, core),
-                status: replica.local.status(of: node, at: now), appliedIndex: replica.local.appliedIndex(of: node)?.rawValue,
+                status: replica.local.shownStatus(of: node, at: now),
+                appliedIndex: replica.local.appliedIndex(of: node)?.rawValue,
                 lagEntries: replica.local.entriesBehind(node), bodies: replica.local.bodyReport(of: node))
             peer.freeByteCount = replica.local.freeByteCount(of: node)
             peer.problems = replica.local.problems(of: node, at: now).all

@@ -211,7 +211,7 @@ extension ReplicatedEngine {
         _ = await promoter.onLoop { node in
             node.transport.answerCall = { [weak node, state = node.promotion, loop = node.loop] bytes in
                 guard let question = try? PromotionCall(decoding: bytes) else {
-                    return node?.answerClaim(bytes) ?? node?.answerKeyCall(bytes)
+                    return node?.answerClaim(bytes) ?? node?.answerKeyCall(bytes) ?? node?.answerReportCall(bytes)
                 }
                 let promise = loop.makePromise(of: [UInt8].self)
                 if !state.spawn({ promise.succeed(await $0.answer(question).encoded()) }) { promise.fail(CancellationError()) }
