@@ -66,7 +66,7 @@ extension WebClient {
         }
 
         /// - Parameter seconds: nil for the full time of a step, after which the address counts as hanging.
-        func startTimer(seconds: Int64? = nil) -> Scheduled<Void> {
+        package func startTimer(seconds: Int64? = nil) -> Scheduled<Void> {
             MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .seconds(seconds ?? self.seconds)) { [weak self] in
                 guard let self else { return }
                 if seconds == nil { self.leaveAddress() }

@@ -41,8 +41,12 @@ package struct WebRequest: Sendable {
         let exchange = try await begin()
         let timer = exchange.startTimer()
         defer { timer.cancel() }
-        let head = try await exchange.answer()
-        return Answer(status: Int(head.status.code), body: try await body(after: head, of: exchange))
+        return try await answer(after: exchange.answer(), of: exchange)
+    }
+
+    /// Reads the rest of a small answer.
+    package func answer(after head: HTTPResponseHead, of exchange: WebClient.Exchange) async throws(WebFailure) -> Answer {
+        Answer(status: Int(head.status.code), body: try await body(after: head, of: exchange))
     }
 
     /// For a request whose status says all: whatever becomes of the answer's body, it does not fail.
@@ -56,7 +60,8 @@ package struct WebRequest: Sendable {
         return Int(head.status.code)
     }
 
-    private func begin() async throws(WebFailure) -> WebClient.Exchange {
+    /// For large bodies, which the caller writes or reads piece by piece. `secondsMax` then applies to each step.
+    package func begin() async throws(WebFailure) -> WebClient.Exchange {
         var tls = tls
         if origin.isSecure, tls == nil { tls = try await WebClient.tlsConfiguration(authorityFile) }
         let connector = Connector(

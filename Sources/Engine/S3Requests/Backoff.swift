@@ -5,6 +5,13 @@ package struct Backoff: Sendable {
     /// For a node while its client waits. That client has retries of its own.
     package static let brief = Backoff(afterFault: .milliseconds(500), whileThrottled: .seconds(5), countsAttempts: true)
 
+    /// Hours of work must survive a restart of the server.
+    static var longTransfer: Backoff {
+        var backoff = Backoff(afterFault: .seconds(60), whileThrottled: .seconds(120), countsAttempts: false)
+        backoff.attemptTimeLeft = .seconds(300)
+        return backoff
+    }
+
     /// A segment that fails after a long transfer is sent again, but nobody sits through a second timeout.
     package static func outsideStore(timeout: Duration) -> Backoff {
         var backoff = Backoff(afterFault: .seconds(2), whileThrottled: .seconds(5), countsAttempts: false)

@@ -100,7 +100,7 @@ extension HTTPConnection {
             return false
         }
         let length = isHurried ? server.timeouts.sendWindow / server.timeouts.hurriedWindowDivisor : server.timeouts.sendWindow
-        if let sendWindow, now - sendWindow.start < TimeAmount(length) { return false }
+        if let sendWindow, now - sendWindow.start < TimeAmount(pauseMax ?? length) { return false }
         guard let unsent = try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes) else { return false }
         let sentByteCount = input.writtenByteCount - unsent
         defer { sendWindow = HTTPByteWindow(start: now, byteCount: sentByteCount) }
@@ -112,7 +112,7 @@ extension HTTPConnection {
     private func isBodyTooSlow(now: NIODeadline, isHurried: Bool) -> Bool {
         let hurriedWindow = TimeAmount(server.timeouts.bodyWindow / server.timeouts.hurriedWindowDivisor)
         if isHurried, now - bodyWindow.start >= hurriedWindow { return true }
-        guard now - bodyWindow.start >= TimeAmount(server.timeouts.bodyWindow) else { return false }
+        guard now - bodyWindow.start >= TimeAmount(pauseMax ?? server.timeouts.bodyWindow) else { return false }
         let isTooSlow = bodyWindow.byteCount < server.timeouts.bodyByteCountMin
         bodyWindow = HTTPByteWindow(start: now, byteCount: 0)
         return isTooSlow

@@ -95,6 +95,8 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     /// Parts of requests are coming in; `inputTaken()` follows.
     @safe @exclusivity(unchecked) private var isTakingInput = false
     @safe @exclusivity(unchecked) private var needsFlush = false
+    /// Replaces the length of `bodyWindow` and `sendWindow` for a trusted client.
+    var pauseMax: Duration?
 
     /// - Parameter input: the guard in the same channel.
     init(server: HTTPServerPart, input: HTTPByteGuard, isSecure: Bool, place: HTTPPlace) {

@@ -14,6 +14,9 @@ package struct HTTPRequestRoom: Sendable {
         connection.wait(as: account, reserving: byteCount, then: resume)
     }
 
+    /// Lets a trusted client pause while it sends or reads a body on this connection.
+    package func allowPauses(upTo duration: Duration) { connection.loop.eventLoop.execute { connection.pauseMax = duration } }
+
     /// Like `wait`, for a task.
     package func admit(as account: String, reserving byteCount: Int = 0) async -> Bool {
         await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
