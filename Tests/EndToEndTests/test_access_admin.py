@@ -265,6 +265,28 @@ def test_a_server_begins_with_what_its_configuration_names(workspace, tmp_path):
         server.kill()
 
 
+def test_a_declared_bucket_that_somebody_else_created_is_left_alone(own_server, tmp_path):
+    file = write_bootstrap(tmp_path / "bootstrap.yaml")
+    public = file.read_text()
+    file.write_text(public.replace('"Principal": "*"', '"Principal": {"AWS": "arn:aws:iam::111122223333:user/nobody"}'))
+    own_server.environment = {"RUSTFS_BOOTSTRAP_FILE": str(file)}
+    server = own_server.start()
+    wait_for(lambda: "cannot create a resource" in server.log_tail(), what="the refusal")
+    make_client(server).create_bucket(Bucket="photos")
+    assert server.stop() == 0
+    file.write_text(public + "  - name: last\n")
+    server.start()
+    wait_for(lambda: "bucket=last" in server.log_tail(), what="the last bucket")
+    root = make_client(server)
+    assert error_of(lambda: root.get_bucket_policy(Bucket="photos"))[1] == "NoSuchBucketPolicy"
+    assert "Status" not in root.get_bucket_versioning(Bucket="photos")
+
+
+def test_a_wrong_bucket_name_is_found_before_the_start():
+    run = subprocess.run([BINARY, "--check-config"], env={"RUSTFS_BOOTSTRAP_BUCKETS": "logs,a:public"}, capture_output=True, text=True)
+    assert run.returncode == 78 and "RUSTFS_BOOTSTRAP_BUCKETS: bootstrap.bucket_names[1]: is 'a:public'" in run.stderr, run
+
+
 def test_a_wrong_policy_is_found_before_the_start(tmp_path):
     configuration = tmp_path / "server.yaml"
     long = document(*[f"arn:aws:s3:::{number:0100}" for number in range(100)])
@@ -282,6 +304,7 @@ def test_nodes_that_start_together_come_to_the_same(own_cluster, tmp_path):
     file = write_bootstrap(tmp_path / "bootstrap.yaml")
     for node in cluster.nodes:
         node.environment["RUSTFS_BOOTSTRAP_FILE"] = str(file)
+        node.environment["RUSTFS_BOOTSTRAP_BUCKETS"] = "photos, logs ,cache"
     cluster.start()
 
     def is_whole(node):
@@ -290,7 +313,10 @@ def test_nodes_that_start_together_come_to_the_same(own_cluster, tmp_path):
 
     for node in cluster.nodes:
         wait_until(lambda: is_whole(node), 30, lambda: node.log()[-2000:])
-    wait_until(lambda: any("bucket=photos" in node.log() for node in cluster.nodes), 30, "the last of it")
+    wait_until(lambda: any("bucket=cache" in node.log() for node in cluster.nodes), 30, "the last of it")
+    root = make_client(cluster.nodes[0])
+    assert [each["Name"] for each in root.list_buckets()["Buckets"]] == ["cache", "logs", "photos"]
+    assert root.get_bucket_policy_status(Bucket="photos")["PolicyStatus"]["IsPublic"]
     assert all("level=error" not in node.log() for node in cluster.nodes)
     cluster.wait_until_equal()
 

@@ -39,8 +39,15 @@ extension ServerConfiguration {
         package var groups: [Group] = []
         package var users: [User] = []
         package var buckets: [Bucket] = []
+        /// Buckets without settings, which an environment variable can list.
+        package var bucketNames: [String] = []
 
-        package var isEmpty: Bool { policies.isEmpty && groups.isEmpty && users.isEmpty && buckets.isEmpty }
+        package var allBuckets: [Bucket] {
+            let described = Set(buckets.map(\.name))
+            return buckets + bucketNames.filter { !described.contains($0) }.map { Bucket(name: $0, isVersioned: false) }
+        }
+
+        package var isEmpty: Bool { policies.isEmpty && groups.isEmpty && users.isEmpty && allBuckets.isEmpty }
     }
 }
 
@@ -58,13 +65,15 @@ struct BootstrapKeys {
     init(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
         file = section.optional("file", .path, environment: "RUSTFS_BOOTSTRAP_FILE")
         readLists(of: section)
-        guard let file else { return }
-        if value.isEmpty {
+        if let file, value.isEmpty {
             reader.section(section.path, inFile: file) { readLists(of: $0) }
             value.file = file.value
-        } else {
+        } else if let file {
             reader.report(about: file, "is set together with other keys of the section; put all of them in one place")
         }
+        let plain = section.values("bucket_names", .text("name"), environment: "RUSTFS_BOOTSTRAP_BUCKETS")
+        for (index, name) in plain.enumerated() { reader.locate("bootstrap.bucket_names[\(index)]", at: name.origin) }
+        value.bucketNames = plain.map { $0.value.withoutSurroundingSpace }
     }
 
     /// After a reported problem values are placeholders: the configuration is refused as a whole.

@@ -24,6 +24,10 @@ enum BootstrapCheck {
                 report(.error, place, "is not a valid policy: \(error)")
             }
         }
+        for (index, name) in configuration.bootstrap.bucketNames.enumerated() {
+            guard let fault = BucketName.fault(of: name) else { continue }
+            report(.error, "bootstrap.bucket_names[\(index)]", "is '\(name)'; it \(fault.rawValue)")
+        }
         for (index, bucket) in configuration.bootstrap.buckets.enumerated() {
             if let fault = BucketName.fault(of: bucket.name) {
                 report(.error, "bootstrap.buckets[\(index)].name", "is '\(bucket.name)'; it \(fault.rawValue)")

@@ -84,10 +84,12 @@ struct Provisioner: AccessCaller {
         // Each may refer to those before it.
         let items =
             wanted.policies.map(Item.policy) + wanted.groups.map(Item.group) + wanted.users.map(Item.user)
-            + wanted.buckets.map(Item.bucket)
+            + wanted.allBuckets.map(Item.bucket)
         for item in items {
             do throws(AdminError) {
                 guard try await !exists(item) || begun.contains(item.name) else { continue }
+                // A refused policy must leave no note, which would later claim a bucket that somebody else has created.
+                if case .bucket(let bucket) = item { _ = try await documents(of: bucket) }
                 try await note(item, true)
                 try await make(item)
                 try await note(item, false)
@@ -176,16 +178,21 @@ extension Provisioner {
         }
     }
 
-    private func make(_ bucket: Wanted.Bucket) async throws(AdminError) {
-        let reference = BucketReference(name: bucket.name, requiredOwner: nil)
-        var policy: [UInt8]?
+    private func documents(of bucket: Wanted.Bucket) async throws(AdminError) -> BucketDocuments {
+        var documents = BucketDocuments()
+        documents[.ownershipControls] = objectOwnership.document
         if let text = bucket.policy {
-            do throws(S3Error) { policy = try await notes.policyToStore(text, on: bucket.name) } catch {
+            do throws(S3Error) { documents[.policy] = try await notes.policyToStore(text, on: bucket.name) } catch {
                 throw AdminError(error)
             }
         }
-        var documents = BucketDocuments()
-        documents[.ownershipControls] = objectOwnership.document
+        return documents
+    }
+
+    /// The policy is part of the creation, so the bucket is never without it, and a node that comes late replaces no other.
+    private func make(_ bucket: Wanted.Bucket) async throws(AdminError) {
+        let reference = BucketReference(name: bucket.name, requiredOwner: nil)
+        let documents = try await self.documents(of: bucket)
         do throws(EngineError) {
             do throws(EngineError) {
                 try await engine.write(
@@ -193,11 +200,8 @@ extension Provisioner {
             } catch {
                 guard error.code == .bucketAlreadyOwnedByYou else { throw error }
             }
-            if bucket.isVersioned {
+            if bucket.isVersioned, try await engine.getBucket(reference, read: .linearizable).versioning == .unversioned {
                 try await engine.write(SetBucketVersioning(bucket: reference, versioning: .enabled))
-            }
-            if let policy {
-                try await engine.write(SetBucketDocument(bucket: reference, kind: .policy, bytes: policy))
             }
         } catch { throw AdminError(error) }
     }
