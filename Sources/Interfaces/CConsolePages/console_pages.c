@@ -47,6 +47,9 @@ static const console_page pages[] = {
     {"index.html", (const unsigned char[]){
 #embed "pages/index.html"
     , 0}},
+    {"lifecycle-preview.js", (const unsigned char[]){
+#embed "pages/lifecycle-preview.js"
+    , 0}},
     {"lifecycle-rule.js", (const unsigned char[]){
 #embed "pages/lifecycle-rule.js"
     , 0}},

@@ -25,11 +25,16 @@ struct BucketPage: Encodable {
 
 /// ListBuckets with the figures that S3 has no operation for.
 extension ConsoleService {
-    func buckets(after name: String, _ request: HTTPRequest, by caller: S3Credential) async throws(S3Error) -> BucketPage {
+    /// The S3 request whose permission a call of the console needs.
+    func asking(_ operation: S3Operation, bucket: String, _ request: HTTPRequest, by caller: S3Credential) -> ClientRequest {
         var origin = RequestOrigin(address: request.remoteAddress, isSecure: request.isSecure)
         (origin.tlsVersion, origin.userAgent) = (request.tlsVersion?.rawValue, request.headers.first(name: "user-agent"))
-        let asked = ClientRequest(
-            .listBuckets, bucket: "", key: [], by: S3Identity(caller), from: origin, nowMilliseconds: authority.clock())
+        return ClientRequest(
+            operation, bucket: bucket, key: [], by: S3Identity(caller), from: origin, nowMilliseconds: authority.clock())
+    }
+
+    func buckets(after name: String, _ request: HTTPRequest, by caller: S3Credential) async throws(S3Error) -> BucketPage {
+        let asked = asking(.listBuckets, bucket: "", request, by: caller)
         return try await s3.operations.objects.inTurn(of: asked.identity) { () async throws(S3Error) -> BucketPage in
             try await buckets(after: name, for: asked)
         }

@@ -127,6 +127,8 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             try await authorize(.administerCluster, request)
             guard let node = admin.node else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await node.lifecycle()))
+        case (.POST, "api/lifecycle/preview"):
+            return .respond(HTTPResponse(json: try await previewLifecycle(request, on: admin.node)))
         case (.GET, "api/stores"):
             // The page polls this, which through `api/admin` would fill the audit trail.
             try await authorize(.administerCluster, request)
@@ -243,7 +245,7 @@ private struct Link: Encodable {
 }
 
 extension HTTPRequest {
-    fileprivate func smallBody(upTo byteCountMax: Int) throws(AdminError) -> [UInt8] {
+    func smallBody(upTo byteCountMax: Int) throws(AdminError) -> [UInt8] {
         guard case .collected(let bytes) = body, bytes.readableBytes <= byteCountMax else {
             throw .malformed("The body must have a Content-Length of at most \(byteCountMax).")
         }
@@ -258,7 +260,7 @@ extension HTTPRequest {
 }
 
 extension AdminError {
-    fileprivate static let noSuchPage = AdminError(.notFound, "NotFound", "The console has no such page.")
+    static let noSuchPage = AdminError(.notFound, "NotFound", "The console has no such page.")
 
     init(_ error: S3Error) {
         self.init(error.httpStatus, error.code, error.message)

@@ -20,10 +20,10 @@ extension Administrator {
         try await forwarding { () async throws(EngineError) in try await engine.confirmClock() }
     }
 
-    /// Scans until the page is complete.
-    package func fill(_ preview: inout LifecyclePreview) async throws(AdministrationError) {
+    /// Scans until the page is complete, or gives up after about `recordCountMax` records.
+    package func fill(_ preview: inout LifecyclePreview, recordCountMax: UInt64 = .max) async throws(AdministrationError) {
         let stores = engine.storesByClass
-        while !preview.isComplete {
+        while !preview.isComplete, preview.scannedCount < recordCountMax {
             preview = try await read(.eventual) { [preview] reader throws(MetadataReadError) in
                 var next = preview
                 try next.advance(by: Self.stepRecordCount, stores: stores, reader)

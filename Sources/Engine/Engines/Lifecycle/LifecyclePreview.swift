@@ -16,6 +16,9 @@ package struct LifecyclePreview: Sendable {
         package let ruleID: String
     }
 
+    /// The scan reads every part of an upload, so about this many parts in one step end the page early.
+    private static let stepCostMax = 100_000
+
     /// The first findings. The totals count all of the page's.
     package private(set) var items: [Item] = []
     package private(set) var totals = LifecycleTotals()
@@ -26,7 +29,7 @@ package struct LifecyclePreview: Sendable {
     private let versioning: BucketVersioning
     private let time: UInt64
     private let itemCountMax: UInt64
-    private let scanCountMax: UInt64
+    private var scanCountMax: UInt64
 
     package init(
         _ name: String, _ bucket: BucketRecord, _ rules: LifecycleConfiguration, from place: LifecyclePlace, day: LifecycleDay,
@@ -38,7 +41,7 @@ package struct LifecyclePreview: Sendable {
 
     package var scannedCount: UInt64 { scan.scannedCount }
     package var lockedCount: UInt64 { scan.lockedCount }
-    var isComplete: Bool { scan.isDone || next != nil }
+    package var isComplete: Bool { scan.isDone || next != nil }
 
     mutating func advance(by recordCount: UInt64, stores: [String: String], _ reader: Administrator.Reader)
         throws(MetadataReadError)
@@ -50,9 +53,11 @@ package struct LifecyclePreview: Sendable {
             // A step of no records finds the next key, which may have changed since the last turn.
             let counts = isFull ? [0, 1] : [Int(min(end, scanCountMax) - scan.scannedCount)]
             for count in counts where !isComplete {
-                for finding in try scan.step(reader, passed: time, recordCountMax: count, costMax: .max) {
+                let expected = scan.scannedCount + UInt64(count)
+                for finding in try scan.step(reader, passed: time, recordCountMax: count, costMax: Self.stepCostMax) {
                     add(finding)
                 }
+                if scan.scannedCount < expected { scanCountMax = scan.scannedCount }
                 if isFull, !scan.isDone, scan.place != before { next = scan.place }
             }
         }

@@ -1,8 +1,8 @@
-import AdminDocuments
+package import AdminDocuments
 import Authorization
 import Engines
 import KeyValueStore
-import MetadataState
+package import MetadataState
 import NIOHTTP1
 import TextFormats
 
@@ -22,22 +22,34 @@ extension AdminRoute {
 }
 
 extension AdministeredNode {
-    func preview(_ request: LifecyclePreviewRequest) async throws(AdminError) -> LifecyclePreviewDocument {
+    /// - Parameter admitted: for a caller who is no administrator, the bucket that it may see. Such a caller gets one rule and a
+    ///   bounded scan.
+    package func preview(_ request: LifecyclePreviewRequest, admitted: BucketID? = nil) async throws(AdminError)
+        -> LifecyclePreviewDocument
+    {
         var time = engine.time.now + (request.inDays ?? 0) * lifecycleWorker.day.milliseconds
         if let at = request.at { time = try milliseconds(at) }
         let place = try LifecyclePlace(token: request.after)
         let stores = engine.storesByClass
         let (bucket, chosen) = try await read { reader throws(MetadataReadError) in
             let bucket = try reader.existingBucket(request.bucket)
-            let stored = try reader.lifecycle(of: bucket)
+            if let admitted, admitted != bucket.id { throw .failed(.noSuchBucket) }
+            let stored = request.rules == nil ? try reader.lifecycle(of: bucket) : nil
             return (bucket, Result { () throws(AdminError) in try request.configuration(stored: stored, stores: stores) })
         }
         let rules = try chosen.get()
+        guard admitted == nil || rules.rules.count == 1 else { throw .malformed("Specify exactly one rule.") }
+        let recordCountMax = admitted == nil ? UInt64.max : LifecyclePreviewRequest.scanCountMax
         var preview = LifecyclePreview(
             request.bucket, bucket, rules, from: place, day: lifecycleWorker.day, atMilliseconds: time,
             itemCountMax: request.limit,
             scanCountMax: request.scanLimit)
-        try await administering { () async throws(AdministrationError) in try await administrator.fill(&preview) }
+        try await administering { () async throws(AdministrationError) in
+            try await administrator.fill(&preview, recordCountMax: recordCountMax)
+        }
+        guard preview.isComplete else {
+            throw AdminError(.conflict, "TooManyVersions", "A key has too many versions. Use `rustfs-admin lifecycle preview`.")
+        }
         var page = LifecyclePreviewDocument(at: ISODate.text(milliseconds: time))
         (page.scanned, page.locked, page.next) = (preview.scannedCount, preview.lockedCount, preview.next?.token)
         page.totals = LifecycleDocument.Totals(preview.totals)
@@ -65,7 +77,7 @@ extension LifecyclePreviewDocument.Item {
 }
 
 extension LifecyclePreviewRequest {
-    fileprivate init(_ body: [UInt8]) throws(AdminError) {
+    package init(_ body: [UInt8]) throws(AdminError) {
         let fields = try RequestFields(
             body, known: ["bucket", "rules", "rule", "at", "in_days", "limit", "scan_limit", "after"])
         self.init(bucket: try fields.text("bucket"))

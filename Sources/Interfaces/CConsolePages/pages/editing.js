@@ -6,13 +6,13 @@ import {ask, card, field, fill, h, later, tell} from "./ui.js";
 /**
  * Asks before a step that is hard to undo. Rejects if the user cancels, so that the calling form stays open.
  * @param {string} title
- * @param {string[]} paragraphs
+ * @param {(string | Element)[]} paragraphs
  * @param {string} verb
  * @param {string} [word] The user has to type it.
  * @returns {Promise<unknown>}
  */
 export const confirmed = (title, paragraphs, verb, word) => new Promise((resolve, reject) => {
-  const content = [paragraphs.map(each => h("p", each)), word && field(`Type “${word}”`, "word", {required: true, pattern: word})];
+  const content = [paragraphs.map(each => (each instanceof Element ? each : h("p", each))), word && field(`Type “${word}”`, "word", {required: true, pattern: word})];
   ask(title, content, verb, resolve, {isDangerous: true, then() {}}).addEventListener("close", () => reject(new Error("Nothing was changed.")));
 });
 

@@ -1,6 +1,7 @@
 // The lifecycle rules of a bucket. One rule is changed at a time, and the others are sent back as they came.
 import {all, checkUnchanged, s3, unless, versioningOf, write, xml} from "./api.js";
 import {confirmed, editingCard} from "./editing.js";
+import {preview} from "./lifecycle-preview.js";
 import {actionsInWords, coversAllKeys, filterInWords, isEditable, ruleDocument, ruleFields, valuesOf} from "./lifecycle-rule.js";
 import {ask, button, dangerButton, h, row, table} from "./ui.js";
 
@@ -12,15 +13,23 @@ const sizeHeader = "x-amz-transition-default-minimum-object-size";
 const verbatim = element => xml(element.tagName, element.children.length ? [...element.children].map(verbatim) : element.textContent);
 
 /** @param {string} bucket @param {Values} rule */
-async function confirmIfSweeping(bucket, rule) {
+async function confirmRule(bucket, rule) {
+  const [expiresObjects, expiresVersions] = [rule.Days || rule.Date, rule.NoncurrentDays || rule.NewerNoncurrentVersions];
+  const deletes = expiresObjects || expiresVersions || rule.DaysAfterInitiation || rule.ExpiredObjectDeleteMarker;
+  if (rule.Status !== "Enabled" || !(deletes || coversAllKeys(rule))) return;
   const isOverdue = Date.parse(rule.Date) <= Date.now();
-  if (rule.Status !== "Enabled" || !(coversAllKeys(rule) || isOverdue)) return;
-  const isFinal = rule.NoncurrentDays || rule.NewerNoncurrentVersions || ((rule.Days || rule.Date) && await versioningOf(bucket) !== "Enabled");
-  await confirmed(coversAllKeys(rule) ? `This rule covers all keys in ${bucket}` : "This rule's date has passed", [
-    `Applies to: ${filterInWords(rule)}. ${actionsInWords(rule)}`,
-    isOverdue ? "All matching objects expire now, and so will those written later." : "It takes effect within seconds, also for what is already stored.",
-    isFinal ? "What it deletes cannot be recovered." : "",
-  ], "Apply rule");
+  const isFinal = expiresVersions || (expiresObjects && await versioningOf(bucket) !== "Enabled");
+  const counting = new AbortController();
+  try {
+    await confirmed(coversAllKeys(rule) ? `This rule covers all keys in ${bucket}` : isOverdue ? "This rule's date has passed" : "What this rule deletes", [
+      `Applies to: ${filterInWords(rule)}. ${actionsInWords(rule)}`,
+      isOverdue ? "All matching objects expire now, and so will those written later." : "It takes effect within seconds, also for what is already stored.",
+      ...deletes ? await preview(bucket, rule, counting.signal) : [],
+      isFinal ? "What it deletes cannot be recovered." : expiresObjects && "Expired objects are kept as old versions, unless another rule deletes those.",
+    ], "Apply rule");
+  } finally {
+    counting.abort();
+  }
 }
 
 /** @param {string} bucket */
@@ -42,7 +51,7 @@ export const lifecycleCard = bucket => editingCard("Lifecycle", async saved => {
   /** @param {string} title @param {number} index @param {Values} rule */
   const edit = (title, index, rule) => ask(title, ruleFields(rule), "Save", async (/** @type {Values} */ values) => {
     const document = ruleDocument(values);
-    await confirmIfSweeping(bucket, values);
+    await confirmRule(bucket, values);
     await replace(index, document);
   }, {isDangerous: false, then: saved});
 
