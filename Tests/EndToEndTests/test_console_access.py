@@ -31,7 +31,7 @@ def test_every_page_is_in_the_program_and_guarded(server):
 
 @pytest.mark.parametrize("request_line", [
     "GET api/session", "GET api/s3?/", "POST api/iam", "POST api/share", "GET api/content?/a/b", "GET content?AAAA", "GET api/overview",
-    "GET api/audit", "GET api/tenants", "GET api/buckets", "GET api/admin?/metadata/snapshots"])
+    "GET api/audit", "GET api/tenants", "GET api/buckets", "POST api/lifecycle/preview", "GET api/admin?/metadata/snapshots"])
 def test_nothing_is_answered_without_a_session(server, request_line):
     method, path = request_line.split()
     assert requests.request(method, server.console_url + path).status_code == 401
@@ -86,6 +86,24 @@ def test_figures_of_a_bucket_need_the_right_to_list_it(own_server):
     root("admin?/quotas", "POST", json={"bucket": "plain", "max_bytes": 3})
     wait_for(lambda: "plain" in root("overview").text)
     assert "plain" not in watcher("overview").text and watcher("lifecycle").status_code == 403
+
+
+def test_a_preview_needs_the_rights_to_save_the_rule_and_to_list(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k")
+    rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}
+    fields = {"bucket": bucket, "rules": json.dumps({"Rules": [rule]}), "in_days": 2}
+
+    def preview(keys, asked=fields):
+        return session(server, keys)("lifecycle/preview", "POST", json=asked)
+
+    needed = {"s3:PutLifecycleConfiguration", "s3:ListBucketVersions", "s3:ListBucketMultipartUploads"}
+    keys = make_user(server, "previewer", {"Action": sorted(needed)})
+    assert [item["key"] for item in preview(keys).json()["items"]] == ["k"]
+    for action in needed:
+        assert preview(make_user(server, f"without-{action[3:]}", {"Action": sorted(needed - {action})})).status_code == 403
+    assert preview(USERS["alice"]).status_code == 403
+    for asked in {"bucket": bucket}, {**fields, "bucket": ""}, {**fields, "rules": json.dumps({"Rules": [rule, rule]})}:
+        assert preview(keys, asked).status_code == 400
 
 
 def test_a_bucket_is_public_unless_a_block_overrides_its_grant(server, s3, bucket):

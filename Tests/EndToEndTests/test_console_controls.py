@@ -74,7 +74,11 @@ def test_editing_a_lifecycle_rule_keeps_the_rest(console, node, s3, bucket):
     console.sees("cannot edit this rule", console.row("odd"))
     console.press("Edit", console.row("tagged"))
     console.inspect("lifecycle-rule")
-    console.answer("Save", {"State": "Enabled"})
+    console.fill(console.dialog, {"State": "Enabled"})
+    console.press("Save", console.dialog)
+    console.answer("Apply rule")
+    expect(console.dialog).to_have_count(0)
+    console.settle()
     rules[1]["Status"] = "Enabled"
 
     console.press("Add rule", console.card("Lifecycle"))
@@ -94,6 +98,40 @@ def test_editing_a_lifecycle_rule_keeps_the_rest(console, node, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k")
     console.follow("Objects", "k")
     console.sees("05:30:00, by the rule “all of it”")
+
+
+def test_a_tenant_sees_what_a_rule_would_delete_before_it_is_saved(console, node):
+    bob = make_client(node, "bob")
+    bob.create_bucket(Bucket="previewed")
+    for key in ["kept", *(f"logs/<b>{number}" for number in range(7))]:
+        bob.put_object(Bucket="previewed", Key=key, Body=bytes(100))
+    console.page.route("**/lifecycle/preview", lambda route: route.continue_(post_data={**route.request.post_data_json, "scan_limit": 3}))
+    console.sign_in(node, USERS["bob"], "settings?bucket=previewed")
+    console.press("Add rule", console.card("Lifecycle"))
+    console.fill(console.dialog, {"Name": "logs", "Keys begin with": "logs/", "Expire after (days)": 30})
+    console.press("Save", console.dialog)
+    console.sees("Nothing expires.", console.card("Right away"))
+    console.sees("Expires 7 objects. That deletes 700 B.", console.card("Within 31 days, of what is stored now"))
+    expect(console.row("logs/<b>")).to_have_count(5)
+    console.inspect("lifecycle-preview")
+    console.page.keyboard.press("Escape")
+    console.sees("Nothing was changed")
+
+    console.fill(console.dialog, {"Expire after (days)": "", "Or expire from (UTC)": "2020-01-01"})
+    console.press("Save", console.dialog)
+    console.sees("Expires 7 objects.", console.card("Right away"))
+    console.page.keyboard.press("Escape")
+    console.sees("Nothing was changed")
+    assert bob.list_objects_v2(Bucket="previewed")["KeyCount"] == 8
+
+    bob.put_bucket_policy(Bucket="previewed", Policy=json.dumps(
+        {"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:ListBucketVersions", "Resource": "arn:aws:s3:::previewed"}}))
+    console.fill(console.dialog, {"Or expire from (UTC)": "2099-01-01"})
+    console.press("Save", console.dialog)
+    console.sees("cannot be shown. That needs permission")
+    console.answer("Apply rule")
+    console.sees("Expires objects from 2099-01-01 on.", console.card("Lifecycle"))
+    bob.delete_bucket_lifecycle(Bucket="previewed")
 
 
 def test_transitions_survive_the_editor_and_never_become_expirations(console, node, s3, bucket):

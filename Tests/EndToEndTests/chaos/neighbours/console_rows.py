@@ -31,6 +31,13 @@ for route in (
     add(f"console:{route}", lambda t, page: stock.user(t).console("GET", page, refusal=403), page=route.split()[1])
 
 
+@row("console:POST api/lifecycle/preview", heavy=True)
+def preview(t: Noisy) -> Load:
+    rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}
+    fields = {"bucket": stock.long_keys(t.stock), "rules": json.dumps({"Rules": [rule]}), "in_days": 2}
+    return t.stock.console("POST", "api/lifecycle/preview", fields)
+
+
 @row("console:GET content", heavy=True)
 def content(t: Noisy) -> Load:
     link = t.send(t.stock.console("GET", f"api/content?/{stock.bodies(t.stock)}/large"))
