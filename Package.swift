@@ -130,7 +130,7 @@ let package = Package(
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
                 "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
                 "PromotionCore", "Raft", "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations",
-                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
@@ -182,11 +182,15 @@ let package = Package(
             ]),
 
         .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
+        module(
+            "Sources/Programs/SnapshotLocations",
+            ["Addresses", "Backup", "Engines", "FileAccess", "S3Requests", "Telemetry", "ArgumentParser", "Crypto", "NIOCore"]),
         program(
             "Sources/Programs/rustfs-admin",
             [
                 "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "S3Requests", "SavedFiles",
-                "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOHTTP1", "NIOSSL",
+                "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
+                "NIOSSL",
             ]),
         program(
             "Sources/Programs/rustfs-metadata",
@@ -195,7 +199,8 @@ let package = Package(
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
                 "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles",
-                "ServerSettings", "SharedOperations", "Telemetry", "TextFormats", "WebConsole", "ArgumentParser", "Logging",
+                "ServerSettings", "SharedOperations", "SnapshotLocations", "Telemetry", "TextFormats", "WebConsole",
+                "ArgumentParser", "Logging",
                 "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
@@ -332,6 +337,7 @@ let package = Package(
         tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
         tests("Tests/SharedOperationsTests", ["Authorization", "MetadataState", "SharedOperations"]),
         tests("Tests/SimulationKitTests", ["Raft", "SimulationKit"]),
+        tests("Tests/SnapshotLocationsTests", ["SnapshotLocations"]),
         tests("Tests/TelemetryTests", ["Telemetry", "Logging", "Metrics"]),
         tests("Tests/TextFormatsTests", ["RandomTestKit", "TextFormats"]),
         tests("Tests/TidyTests"),

@@ -210,6 +210,50 @@ paths:
       responses:
         "200": { description: The progress of the export, content: { application/json: { schema: { $ref: "#/components/schemas/SnapshotExport" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /metadata/snapshots/download:
+    post:
+      summary: Download a new snapshot
+      description: |
+        Needs the token or a client certificate even on a loopback address, and is not available through the console. The
+        parameters are those of SnapshotFile. The response begins once the node has checked its records. After a later failure,
+        the node closes the connection before Content-Length is reached, and GET /metadata/snapshots gives the reason.
+      parameters:
+        - { name: with_data, in: query, schema: { type: boolean, default: true } }
+        - { name: self_contained, in: query, schema: { type: boolean, default: false } }
+        - { name: skip_lost, in: query, schema: { type: boolean, default: false } }
+        - { name: without_claim, in: query, schema: { type: boolean, default: false } }
+        - { name: rate_mib, in: query, schema: { type: integer, minimum: 1, maximum: 100000, default: 32 } }
+        - { name: consistency, in: query, schema: { type: string, enum: [linearizable, eventual], default: linearizable } }
+      requestBody:
+        description: For a differential snapshot, the description of its base (formats/backup.md).
+        content: { application/octet-stream: { schema: { type: string } } }
+      responses:
+        "200": { description: The snapshot file, content: { application/octet-stream: { schema: { type: string } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /metadata/snapshots/confirm:
+    post:
+      summary: Record a stored download as the last good backup
+      description: Needs the same credentials as a download. A node remembers its last 16 complete downloads until it restarts.
+      parameters:
+        - { name: id, in: query, description: The snapshot's id. Defaults to the download that began last., schema: { type: string } }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /metadata/restores/upload:
+    post:
+      summary: Upload a snapshot, and restore the whole cluster from it
+      description: |
+        Needs the same credentials as a download, and a Content-Length. The node keeps a temporary copy in its kv_path, and
+        responds once the restore has started. GET /metadata/restores reports the outcome.
+      parameters:
+        - { name: base_bytes, in: query, description: The size of the base that follows a differential snapshot in the body., schema: { type: integer, minimum: 0, default: 0 } }
+        - { name: skip_lost, in: query, schema: { type: boolean, default: false } }
+      requestBody:
+        required: true
+        content: { application/octet-stream: { schema: { type: string } } }
+      responses:
+        "200": { description: The progress of the restore, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /metadata/restores:
     get:
       summary: Get the progress of the most recent restore
@@ -756,6 +800,7 @@ components:
         path: { type: string, description: The absolute path of a file that does not exist yet. }
         with_data: { type: boolean, default: false, description: Include the bodies of objects larger than 128 KiB. }
         skip_lost: { type: boolean, default: false, description: Skip objects whose bodies are missing or damaged instead of failing. Requires with_data. }
+        self_contained: { type: boolean, default: false, description: "Include all bodies, also those in outside stores." }
         without_claim: { type: boolean, default: false, description: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days." }
         rate_mib: { type: integer, minimum: 1, maximum: 100000, description: Write at most this many MiB per second. }
         consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual, the file contains the node's local state, which may lack the latest writes. No leader is required in that case." }
@@ -795,6 +840,7 @@ components:
       additionalProperties: false
       properties:
         path: { type: string, description: The absolute path of the snapshot file. }
+        base: { type: string, description: The absolute path of the full snapshot that a differential one needs. }
         skip_lost: { type: boolean, description: "List the objects whose bodies or keys are missing everywhere, and restore the rest." }
     Restore:
       type: object
@@ -810,6 +856,7 @@ components:
         entry: { type: integer, minimum: 1, description: The log entry at which the snapshot's state took effect. Present once the restore is done. }
         lifecycle_paused: { type: boolean, description: Present once the restore is done if the snapshot has lifecycle rules. They stay paused until you resume them. }
         unmarked_stores: { type: array, items: { type: string }, description: The outside stores that counted as empty because their bucket lacks the marker. }
+        store_notices: { type: array, items: { type: string }, description: What became of the outside stores of a self-contained snapshot. }
         loss_claim: { type: string, description: The claim that keeps the outside bodies of the lost objects if they come back. }
         bodies_rescued: { type: integer, minimum: 1, description: The number of bodies that were taken from another place than the one in the snapshot. }
         lost_count: { type: integer, minimum: 1, description: The number of objects without a body or a key. Present once the restore is done. }
@@ -1355,11 +1402,15 @@ components:
             - BodyTooLarge
             - Busy
             - ChangesExpired
+            - CredentialsRequired
             - CredentialsUnavailable
             - CrossSiteRequest
             - DidNotCatchUp
+            - Exists
+            - Failed
             - HistoryChanged
             - IdentityTaken
+            - IncompleteBackup
             - InternalError
             - InvalidArgument
             - InvalidBucketState
@@ -1369,6 +1420,8 @@ components:
             - MalformedRequest
             - MethodNotAllowed
             - NoLeader
+            - NoSnapshot
+            - NoSpace
             - NoState
             - NoSuchAccount
             - NoSuchBucket
@@ -1389,9 +1442,11 @@ components:
             - OutsideStore
             - SlowDown
             - SnapshotFailed
+            - Stopping
             - StorageFull
             - StoreCheckFailed
             - TooManyMembers
+            - TransferFailed
             - Unauthorized
             - UnknownHost
             - UnknownOutcome

@@ -29,6 +29,7 @@ struct DocumentTests {
         var expected: [String: Bool] = [:]
         for path in AdminService.publicPaths { expected["GET \(path)"] = false }
         for route in AdminRoute.all + [.join] { expected["\(route.method.rawValue) \(route.path)"] = true }
+        for route in TransferRoute.allCases { expected["POST \(route.rawValue)"] = true }
         #expect(try Self.documented() == expected)
     }
 

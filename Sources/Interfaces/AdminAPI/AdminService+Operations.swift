@@ -77,13 +77,17 @@ extension AdminService {
         } else if !body.isEmpty {
             throw .malformed("This request must not have a body.")
         }
-        return AdminCall(
+        return makeCall(by: caller, id: id, query: query, body: body)
+    }
+
+    func makeCall(by caller: AdminCaller?, id: Substring = "", query: [String: String], body: [UInt8] = []) -> AdminCall {
+        AdminCall(
             clusterIfAny: cluster, snapshotsIfAny: snapshots, accessIfAny: access,
             bucketsIfAny: buckets, nodeIfAny: node,
             tenants: { await tenantList() }, caller: caller, pathID: id, query: query, body: body)
     }
 
-    private static func body(of request: HTTPRequest, upTo bodyByteCountMax: Int) async throws(AdminError) -> [UInt8] {
+    static func body(of request: HTTPRequest, upTo bodyByteCountMax: Int) async throws(AdminError) -> [UInt8] {
         let tooLarge = AdminError(
             .payloadTooLarge, "BodyTooLarge",
             "The body exceeds the limit of \(bodyByteCountMax) bytes.")

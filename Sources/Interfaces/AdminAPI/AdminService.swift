@@ -27,6 +27,7 @@ package struct AdminService: HTTPRequestHandler {
     let tenants: @Sendable () -> [TenantDocument]
     let credentials: AdminCredentials
     let audit: AdminAudit
+    let downloads = FinishedDownloads()
 
     /// Whether a load balancer should send requests here.
     package enum Readiness: Sendable, Equatable {
@@ -78,6 +79,7 @@ package struct AdminService: HTTPRequestHandler {
 
     package func respond(to request: HTTPRequest) async -> HTTPResponse {
         let path = request.target.prefix { $0 != "?" && $0 != "#" }
+        if let route = TransferRoute(rawValue: String(path)) { return await respond(to: request, transfer: route) }
         guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all + [.join]) }
         guard request.method == .GET || request.method == .HEAD else {
             var response = error(.methodNotAllowed, code: "MethodNotAllowed", "This path allows only GET and HEAD.", request)
@@ -185,6 +187,7 @@ extension AdminService {
 
         With credentials (docs/admin-api.yaml):
         \(AdminRoute.all.map { "\($0.method) \($0.path)" }.joined(separator: "\n"))
+        \(TransferRoute.allCases.map { "POST \($0.rawValue)" }.joined(separator: "\n"))
 
         """
     }

@@ -20,21 +20,27 @@ struct SnapshotRequests: SnapshotAdministration {
     }
 
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
+        _ = try await start(request)
+        guard let export else { throw AdminError(.internalServerError, "Failed", "The snapshot was not started.") }
+        return export
+    }
+
+    /// - Parameter base: an encoded `BackupBase`; empty for a full snapshot.
+    func start(
+        _ request: SnapshotFileRequest, base: [UInt8] = [], sink: BackupSink? = nil
+    ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
         var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
         backup.skipsLost = request.skipLost ?? false
         backup.skipsClaim = request.withoutClaim ?? false
+        backup.isSelfContained = request.selfContained ?? false
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
         try await node.administering { () async throws(AdministrationError) in
             try await node.administrator.awaitStateForBackup(mayLag: request.consistency == .eventual)
         }
         do throws(BackupError) {
-            try await node.exporter.start(backup)
-        } catch {
-            let (status, code) = Self.status(of: error)
-            throw AdminError(status, code, "\(error)")
-        }
-        guard let export else { throw AdminError(.internalServerError, "Failed", "The snapshot was not started.") }
-        return export
+            if !base.isEmpty { backup.base = try BackupBase(decoding: base) }
+            return try await node.exporter.start(backup, sink: sink)
+        } catch { throw AdminError(error) }
     }
 
     var restore: RestoreDocument? { node.replicated?.restorer.progress.map { RestoreDocument($0) } }
@@ -55,24 +61,41 @@ struct SnapshotRequests: SnapshotAdministration {
     }
 
     func begin(_ request: RestoreRequest) async throws(AdminError) -> RestoreDocument {
-        guard let restorer = node.replicated?.restorer else {
-            throw AdminError(
-                .notFound, "NotFound",
-                "This node is not part of a cluster (engine_type: local). Create a new data directory from the file with `rustfs-metadata restore`."
-            )
-        }
-        guard request.path.hasPrefix("/") else {
-            throw AdminError(
-                .badRequest, "InvalidPath", "The snapshot path '\(request.path)' is invalid: it must be an absolute path.")
+        try start(request) {}
+    }
+
+    /// - Parameter cleanUp: runs when a restore that was started has ended.
+    func start(
+        _ request: RestoreRequest, cleanUp: @escaping @Sendable () async -> Void
+    ) throws(AdminError) -> RestoreDocument {
+        guard let restorer = node.replicated?.restorer else { throw .restoreNeedsCluster }
+        for case let path? in [request.path, request.base] where !path.hasPrefix("/") {
+            throw AdminError(.badRequest, "InvalidPath", "The snapshot path '\(path)' is invalid: it must be an absolute path.")
         }
         do throws(RestoreError) {
-            try restorer.start(request.path, skipsLost: request.skipLost ?? false)
+            let task = try restorer.start(request.path, base: request.base, skipsLost: request.skipLost ?? false)
+            Task {
+                _ = await task.value
+                await cleanUp()
+            }
         } catch {
             let status: HTTPResponseStatus = if case .busy = error { .conflict } else { .serviceUnavailable }
             throw AdminError(status, error.code, "\(error)")
         }
         guard let restore else { throw AdminError(.internalServerError, "Failed", "The restore was not started.") }
         return restore
+    }
+}
+
+extension AdminError {
+    static let restoreNeedsCluster = AdminError(
+        .notFound, "NotFound",
+        "This node is not part of a cluster (engine_type: local). Create a new data directory from the file with `rustfs-metadata restore`."
+    )
+
+    init(_ error: BackupError) {
+        let (status, code) = Self.status(of: error)
+        self.init(status, code, "\(error)")
     }
 
     private static func status(of error: BackupError) -> (HTTPResponseStatus, String) {
@@ -131,13 +154,14 @@ extension RestoreDocument {
         case .done(let index): (state, entry) = (.done, index)
         case .failed(let error): (state, failure) = (.failed, error)
         }
-        let answer = failure?.answer(about: progress.path)
+        let answer = failure?.answer(about: [progress.path, progress.base])
         self.init(
             path: progress.path, state: state, phase: phase, id: progress.id, bytesDone: progress.doneByteCount,
             bytesTotal: progress.byteCount, entry: entry, errorCode: answer?.code, error: answer?.message)
         if progress.hasPausedLifecycle { lifecyclePaused = true }
         if progress.findings.rescuedCount > 0 { bodiesRescued = progress.findings.rescuedCount }
         if !progress.findings.unmarkedStores.isEmpty { unmarkedStores = progress.findings.unmarkedStores }
+        if !progress.findings.storeNotices.isEmpty { storeNotices = progress.findings.storeNotices }
         lossClaim = progress.findings.lossClaim
         let count = progress.lost.count + progress.findings.keyless.count
         if count > 0 { lostCount = count }
@@ -147,14 +171,14 @@ extension RestoreDocument {
 extension RestoreError {
     /// For readers of the status. No snapshot, no file and no permission are one answer: else a caller could try out which files this machine
     /// has. The log tells them apart.
-    fileprivate func answer(about path: String) -> (code: String, message: String) {
-        let isUnreadable =
+    fileprivate func answer(about paths: [String?]) -> (code: String, message: String) {
+        let unreadable: String? =
             switch self {
-            case .file(.foreign): true
-            case .file(.fileSystem(let error)): error.path == path
-            default: false
+            case .file(.foreign(let path, _)): path
+            case .file(.fileSystem(let error)) where paths.contains(error.path): error.path
+            default: nil
             }
-        guard isUnreadable else { return (code, "\(self)") }
+        guard let path = unreadable else { return (code, "\(self)") }
         return ("InvalidFile", "There is no snapshot file at \(path) that this node can read. See its log for details.")
     }
 

@@ -2,6 +2,8 @@
 package struct RestoreRequest: Codable, Sendable, Equatable {
     /// Absolute, on the machine of the node that is asked.
     package var path: String
+    /// The full snapshot that a differential one needs, on the same machine.
+    package var base: String?
     /// Restores what is readable, instead of refusing the file.
     package var skipLost: Bool?
 
@@ -41,6 +43,11 @@ package struct RestoreDocument: Codable, Sendable, Equatable {
     package var unmarkedStores: [String]?
     /// Keeps the segments of the lost objects, in case they come back; nil: none can.
     package var lossClaim: String?
+    /// What became of the outside stores of a self-contained snapshot; nil: it has none.
+    package var storeNotices: [String]?
+
+    /// Added to the path of an uploaded snapshot to name its base.
+    package static let baseSuffix = ".base"
 
     /// What both programs print then.
     package static let pauseNotice =

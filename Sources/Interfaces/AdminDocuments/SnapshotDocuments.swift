@@ -20,6 +20,8 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     package var skipLost: Bool?
     /// Take no claim on the bodies in outside stores.
     package var withoutClaim: Bool?
+    /// Include all bodies, also those in outside stores.
+    package var selfContained: Bool?
 
     package init(path: String, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil, skipLost: Bool? = nil) {
         self.skipLost = skipLost

@@ -23,14 +23,27 @@ struct AdminClient: Sendable {
     /// - Parameter path: with its query.
     /// - Returns: the body of an answer with status 200.
     func ask(_ method: HTTPMethod, _ path: String, body: [UInt8]? = nil, seconds: Int) async throws(AdminFailure) -> [UInt8] {
+        try await ask(method, path, body: body, seconds: seconds, isRepeatable: method == .GET) {
+            (_, request) async throws(WebFailure) in try await request.send()
+        }
+    }
+
+    /// - Parameter send: makes the request. It returns nil if it keeps a successful answer to itself.
+    func ask(
+        _ method: HTTPMethod, _ path: String, body: [UInt8]? = nil, seconds: Int, isRepeatable: Bool,
+        send: (Endpoint, WebRequest) async throws(WebFailure) -> WebRequest.Answer?
+    ) async throws(AdminFailure) -> [UInt8] {
         var reasons: [(String, String)] = []
         var areAllForeign = true
         var storeFailure: AdminFailure?
         for endpoint in endpoints {
             let answer: WebRequest.Answer
-            do throws(WebFailure) { answer = try await request(endpoint, method, path, body, seconds).send() } catch {
+            do throws(WebFailure) {
+                guard let whole = try await send(endpoint, request(endpoint, method, path, body, seconds)) else { return [] }
+                answer = whole
+            } catch {
                 let (reason, isForeign) = (Self.reason(error, at: endpoint), error.cause == .notHTTP)
-                guard method == .GET || !error.mayHaveArrived || isForeign else {
+                guard isRepeatable || !error.mayHaveArrived || isForeign else {
                     throw .unknown(
                         "\(endpoint) received the request but did not respond (\(reason)). The command may still complete. Check the status; a retry resumes it."
                     )

@@ -11,13 +11,18 @@ enum Console {
     static var showsProgress: Bool { isatty(STDERR_FILENO) == 1 }
 
     private static let hasProgressLine = Atomic(false)
+    private static let hasLeftOutput = Atomic(false)
+
+    /// Standard output carries a snapshot, so answers go to standard error.
+    static func leaveStandardOutput() { hasLeftOutput.store(true, ordering: .relaxed) }
 
     static func write(_ line: String) { write(bytes: Array("\(line)\n".utf8)) }
 
     /// - Parameter bytes: JSON, which means the same with the escapes.
     static func write(bytes: [UInt8]) {
         if hasProgressLine.load(ordering: .relaxed) { redraw("") }
-        LineWriter.standardOutput.write(line: printableBytes(String(decoding: bytes, as: UTF8.self)))
+        let writer = hasLeftOutput.load(ordering: .relaxed) ? LineWriter.standardError : LineWriter.standardOutput
+        writer.write(line: printableBytes(String(decoding: bytes, as: UTF8.self)))
     }
 
     static func warn(_ line: String) { LineWriter.standardError.write(line: printableBytes("\(line)\n")) }

@@ -35,6 +35,9 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
     var withData = false
 
+    @Flag(help: "For a single node: include all bodies, also those in outside stores.")
+    var selfContained = false
+
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
@@ -48,13 +51,14 @@ struct CreateSnapshot: AsyncParsableCommand {
     var setAside: String?
 
     func validate() throws {
-        if skipLost, !withData { throw ValidationError("--skip-lost needs --with-data") }
+        if skipLost, !withData, !selfContained { throw ValidationError("--skip-lost needs --with-data") }
     }
 
     private var program: String { "rustfs-metadata \(Version.ofBuild)" }
 
     private var request: BackupRequest {
-        var request = BackupRequest(path: AbsolutePath.of(path), withData: withData)
+        var request = BackupRequest(path: AbsolutePath.of(path), withData: withData || selfContained)
+        request.isSelfContained = selfContained
         (request.skipsClaim, request.skipsLost) = (withoutClaim, skipLost)
         // A running node shares the disks.
         if setAside == nil { request.bytesPerSecond = .max }
@@ -77,6 +81,7 @@ struct CreateSnapshot: AsyncParsableCommand {
     private func write(_ configuration: EngineConfiguration) async throws -> (file: BackupFile, notes: [String]) {
         let (directory, paths) = (configuration.directory, configuration.paths)
         if let member = try NodeIdentityFile(dataDirectory: directory, fileSystem: POSIXFileSystem()).load() {
+            if selfContained { throw ValidationError("--self-contained needs a single node or a running cluster.") }
             let node = RaftNodeConfiguration(
                 nodeID: member.identity.node, nodes: [], listenHost: "", listenPort: 0, dataDirectory: directory,
                 logDirectory: paths.log, statePaths: StateStorage.Paths(keyValue: paths.keyValue, snapshots: paths.snapshots),

@@ -7,6 +7,7 @@ import KeyManagement
 import Logging
 import RustFSMetadata
 import ServerSettings
+import SnapshotLocations
 import Telemetry
 
 /// `rustfs-metadata restore`: the data directory of a new node out of a snapshot file.
@@ -23,8 +24,13 @@ struct Restore: AsyncParsableCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("The snapshot file.", valueName: "file"))
-    var path: String
+    @Option(
+        name: [.customLong("from"), .customLong("path")],
+        help: ArgumentHelp("The snapshot: a file, s3://bucket/key, or - for standard input.", valueName: "location"))
+    var source: String
+
+    @Option(help: ArgumentHelp("The full snapshot that a differential one needs.", valueName: "location"))
+    var base: String?
 
     @Option(help: ArgumentHelp("The directory to create: the new node's data_dir.", valueName: "dir"))
     var dataDir: String
@@ -34,6 +40,8 @@ struct Restore: AsyncParsableCommand {
 
     @Flag(help: "List the objects whose bodies or keys are missing everywhere, and restore the rest.")
     var skipLost = false
+
+    @OptionGroup var s3: S3Options
 
     mutating func run() async throws {
         let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
@@ -47,14 +55,18 @@ struct Restore: AsyncParsableCommand {
             LineWriter.standardError.write("rustfs-metadata: \(error)")
             throw ExitCode.badConfiguration
         }
-        do throws(BackupError) {
-            let file = try await restoring.run(AbsolutePath.of(path), skipsLost: skipLost, keys: keys)
+        let meter = TransferMeter()
+        do {
+            let pair = try await SnapshotInput.pair(source, base: base, s3: s3, meter: meter)
+            let file = try await restoring.run(pair.file.opened, base: pair.base?.opened, skipsLost: skipLost, keys: keys)
+            meter.clear()
             var lines = BackupReport(file, isVerified: true).lines
             if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
             for line in lines { print(line) }
             for object in file.lost { print(LostObjectDocument(object).line) }
             for object in file.findings.keyless { print(LostObjectDocument(keyless: object).line) }
             for store in file.findings.unmarkedStores { print(RestoreDocument.unmarkedNotice(store)) }
+            for line in file.findings.storeNotices { print(line) }
             if file.findings.rescuedCount > 0 { print(RestoreDocument.rescueNotice(file.findings.rescuedCount)) }
             if file.findings.untriedCount > 0 {
                 print("unchecked \(file.findings.untriedCount) encrypted objects, because their keys are not configured here")
@@ -70,8 +82,10 @@ struct Restore: AsyncParsableCommand {
             }
             if file.hasPausedLifecycle { print("          \(RestoreDocument.pauseNotice)") }
         } catch {
+            meter.clear()
             LineWriter.standardError.write("rustfs-metadata: \(error)")
-            throw error.isOfFile ? ExitCode.badData : ExitCode.cannotRun
+            if (error as? TransferError)?.kind == .usage { throw ExitCode.validationFailure }
+            throw (error as? BackupError)?.isOfFile == true ? ExitCode.badData : ExitCode.cannotRun
         }
     }
 }

@@ -19,12 +19,13 @@ extension AdminRoute {
     static let restoreSnapshot = AdminRoute(
         .POST, "/metadata/restores", action: "restore-snapshot", hasBody: true,
         event: { call, _ in
-            let path = try? RequestFields(call.body, known: ["path", "skip_lost"]).text("path")
+            let path = try? RequestFields(call.body, known: ["path", "base", "skip_lost"]).text("path")
             return path.map { AuditEvent(action: "restore-snapshot", target: "file=\($0.prefix(256))", isCommand: true) }
         }
     ) { call throws(AdminError) in
-        let fields = try RequestFields(call.body, known: ["path", "skip_lost"])
+        let fields = try RequestFields(call.body, known: ["path", "base", "skip_lost"])
         var request = RestoreRequest(path: try fields.text("path"))
+        request.base = try fields.textIfAny("base")
         request.skipLost = try fields.flag("skip_lost")
         return AdminJSON.encode(try await call.snapshots.begin(request))
     }

@@ -1,13 +1,17 @@
 import AdminDocuments
 import ArgumentParser
+import Backup
+import Foundation
 import NIOHTTP1
+import SnapshotLocations
 
 struct CreateSnapshot: AdminCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Write the state of a node to a snapshot file.",
         discussion: """
-            The server writes the file on the machine of the first --endpoint, as the user it runs as. The file gets its final \
-            name only after it passes the same checks as in a restore. It does not contain the master key.
+            With --to, this program downloads the snapshot, which always needs the admin token or a client certificate. With \
+            --path, the server of the first --endpoint writes it on its own machine. The file gets its final name only when \
+            it is whole and checked, and never replaces another. It does not contain the master key.
 
             The snapshot includes every write that was acknowledged before the command. A cluster without a leader cannot \
             guarantee that and rejects the request. With --consistency eventual, the node writes its local state, which may \
@@ -16,16 +20,31 @@ struct CreateSnapshot: AdminCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Option(help: ArgumentHelp("Absolute path of the new file. It must not exist.", valueName: "file.snap"))
-    var path: String
+    @Option(
+        help: ArgumentHelp(
+            "A new file on this machine, s3://bucket/key, or - for standard output. In a directory, or after a prefix that ends with /, the file is named by the time.",
+            valueName: "location"))
+    var to: String?
 
-    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
+    @Option(help: ArgumentHelp("Absolute path of a new file on the node's machine.", valueName: "file.snap"))
+    var path: String?
+
+    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores. This is the default with --to.")
     var withData = false
+
+    @Flag(help: "Leave those bodies out. This is the default with --path.")
+    var withoutData = false
+
+    @Flag(help: "Include all bodies, also those in outside stores.")
+    var selfContained = false
+
+    @Option(help: ArgumentHelp("With --to: leave out the bodies that this full snapshot has.", valueName: "location"))
+    var base: String?
 
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
-    @Flag(help: "With --with-data: leave out the objects whose bodies are missing or damaged, and list them.")
+    @Flag(help: "With data: leave out the objects whose bodies are missing or damaged, and list them.")
     var skipLost = false
 
     @Option(help: ArgumentHelp("Limit the write rate to this many MiB per second.", valueName: "MiB"))
@@ -34,12 +53,75 @@ struct CreateSnapshot: AdminCommand {
     @Option(help: ArgumentHelp("Consistency of the state: linearizable or eventual.", valueName: "level"))
     var consistency = SnapshotFileRequest.Consistency.linearizable
 
+    @OptionGroup var s3: S3Options
+
+    @Option(
+        name: .customLong("s3-part-mib"),
+        help: ArgumentHelp("Minimum size of an upload's parts. Above 16, they are buffered in $TMPDIR.", valueName: "MiB"))
+    var partMib = 8
+
+    private var hasData: Bool { withData || selfContained || to != nil && !withoutData }
+
+    func validate() throws {
+        guard (to == nil) != (path == nil) else { throw ValidationError("Specify either --to or --path.") }
+        if base != nil, to == nil { throw ValidationError("--base needs --to.") }
+        if withoutData, withData || selfContained || base != nil {
+            throw ValidationError("--without-data cannot be combined with --with-data, --self-contained or --base.")
+        }
+        guard (5...5120).contains(partMib) else { throw ValidationError("--s3-part-mib must be between 5 and 5120.") }
+    }
+
+    mutating func run() async throws {
+        if to == "-" { Console.leaveStandardOutput() }
+        do throws(AdminFailure) { try await carryOut(with: try connection.client()) } catch {
+            throw error.show(as: connection.output)
+        }
+    }
+
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        if skipLost, !withData { throw .usage("--skip-lost needs --with-data, because no bodies are read without it.") }
-        let node = client.firstNode
+        if skipLost, !hasData { throw .usage("--skip-lost needs --with-data, because no bodies are read without it.") }
+        if let path { try await write(path, on: client.firstNode) }
+        guard let to else { return }
+        do {
+            try await interruptible(seconds: connection.timeout) { try await download(to, from: client) }
+        } catch { throw AdminFailure(ofTransfer: error) }
+    }
+
+    private func download(_ target: String, from client: AdminClient) async throws {
+        let location = try SnapshotLocation(target).naming(atSeconds: Date().timeIntervalSince1970, isDifferential: base != nil)
+        var known: [UInt8]?
+        if let base { known = try await BackupBase(of: SnapshotInput(SnapshotLocation(base), s3: s3).opened).encode() }
+        var query = "with_data=\(hasData)&self_contained=\(selfContained)&skip_lost=\(skipLost)"
+        query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
+        if let rateMib { query += "&rate_mib=\(rateMib)" }
+        var download = SnapshotDownload(from: client, to: try await location.makeOutput(s3: s3, partByteCount: partMib << 20))
+        let file = try await download.run(query: query, base: known)
+        let (header, node) = (file.header, download.node)
+        var export = SnapshotExportDocument(
+            path: "\(location)", withData: hasData, state: .done, index: header.index, bytesDone: header.fileByteCount,
+            bytesTotal: header.fileByteCount, id: file.end.id, error: nil)
+        export.claim = header.outside?.claim
+        if !hasData, header.figures.bodies > 0 { export.bodiesOmitted = header.figures.bodies }
+        if skipLost {
+            guard let progress = await download.progress(), progress.id == export.id else {
+                throw AdminFailure.unknown("\(location) was written, but the node no longer lists the lost objects.")
+            }
+            (export.lostCount, export.lost) = (progress.lostCount, progress.lost)
+            if export.lostCount != nil { export = try await withAllLost(export, node) }
+        }
+        try show(export, AdminJSON.encode(export))
+        // The reader of a pipe can still fail.
+        guard location != .standard else { return }
+        do throws(AdminFailure) {
+            _ = try await node.ask(.POST, "/metadata/snapshots/confirm?id=\(file.end.id)", seconds: 60)
+        } catch { Console.warn("rustfs-admin: warning: it is not recorded as the last good backup. \(error.message)") }
+    }
+
+    private func write(_ path: String, on node: AdminClient) async throws(AdminFailure) {
         var request = SnapshotFileRequest(
-            path: path, withData: withData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
+            path: path, withData: hasData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
         if withoutClaim { request.withoutClaim = true }
+        if selfContained { request.selfContained = true }
         _ = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
         let (export, bytes) = try await follow("writing the snapshot", at: "/metadata/snapshots") {
             (target) throws(AdminFailure) in
@@ -64,7 +146,8 @@ struct CreateSnapshot: AdminCommand {
             let page = try AdminClient.decode(SnapshotExportDocument.self, bytes)
             guard page.id == export.id, let more = page.lost, !more.isEmpty else {
                 throw .unknown(
-                    "\(path) was written, but the node has started another snapshot and no longer lists the lost objects.")
+                    "\(export.path) was written, but the node has started another snapshot and no longer lists the lost objects."
+                )
             }
             lost += more
         }
@@ -81,13 +164,18 @@ struct CreateSnapshot: AdminCommand {
         defer { warn(about: export) }
         guard connection.output == .table else { return Console.write(bytes: bytes) }
         Console.write(
-            "\(path): snapshot \(Amount.orUnknown(export.id)), \(Amount.bytes(export.bytesTotal)), contains the log up to entry "
+            "\(export.path): snapshot \(Amount.orUnknown(export.id)), \(Amount.bytes(export.bytesTotal)), contains the log up to entry "
                 + "\(Amount.orUnknown(export.index))")
         for object in export.lost ?? [] { Console.write(object.line) }
         if let claim = export.claim {
             Console.write("Bodies in outside stores are not in the file. The claim \(claim) keeps them there.")
-            Console.write("Remove the file with `rustfs-admin metadata snapshot delete`, which also drops the claim.")
+            Console.write(
+                export.path == "-" || export.path.hasPrefix("s3://")
+                    ? "When you delete the snapshot, run `rustfs-admin store drop-claim \(claim)`."
+                    : "Remove the file with `rustfs-admin metadata snapshot delete`, which also drops the claim.")
         }
+        if let base { Console.write("It is differential: a restore also needs its base (\(base)).") }
+        if to == "-" { Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.") }
         Console.write("The master key is not in the file. Keep a copy of it elsewhere: users' keys do not work without it.")
         Console.write("Encrypted objects cannot be read without their keys either: the master key, the keyring or Vault.")
     }
@@ -96,10 +184,10 @@ struct CreateSnapshot: AdminCommand {
         if let count = export.bodiesOmitted {
             let objects = export.claim == nil && !withoutClaim ? "all objects" : "the local objects"
             Console.warn(
-                "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. Add --with-data for a full backup."
+                "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. \(withoutData ? "Omit --without-data" : "Add --with-data") for a full backup."
             )
         }
-        if withoutClaim {
+        if withoutClaim, !selfContained {
             Console.warn(
                 "rustfs-admin: warning: no claim keeps the file's outside bodies, so it may become unusable after keep_days.")
         }

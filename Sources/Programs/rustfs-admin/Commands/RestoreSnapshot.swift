@@ -1,18 +1,28 @@
 import AdminDocuments
 import ArgumentParser
 import NIOHTTP1
+import SnapshotLocations
 
 struct RestoreSnapshot: AdminCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Replace the state of the running cluster with a snapshot file.",
         discussion:
-            "The file must be on the machine of the first --endpoint. Everything written after the snapshot is lost, including users and keys. The members and their addresses do not change. The restore is rejected if an object would be unreadable, or if it would remove a locked version or weaken its lock. Restored lifecycle rules are paused."
+            "With --from, the snapshot is uploaded to the first --endpoint, which needs room for a temporary copy, and always requires the admin token or a client certificate. Everything written after the snapshot is lost, including users and keys. The members and their addresses do not change. The restore is rejected if an object would be unreadable, or if it would remove a locked version or weaken its lock. Restored lifecycle rules are paused."
     )
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Option(help: ArgumentHelp("Absolute path of the file.", valueName: "file.snap"))
-    var path: String
+    @Option(help: ArgumentHelp("A file on this machine, s3://bucket/key, or - for standard input.", valueName: "location"))
+    var from: String?
+
+    @Option(help: ArgumentHelp("Absolute path of a file on the machine of the first --endpoint.", valueName: "file.snap"))
+    var path: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The full snapshot that a differential one needs. With --path, it is a file on the node too.", valueName: "location"
+        ))
+    var base: String?
 
     @Flag(help: "List the objects whose bodies or keys are missing everywhere, and restore the rest.")
     var skipLost = false
@@ -20,14 +30,47 @@ struct RestoreSnapshot: AdminCommand {
     @Flag(help: "Do not ask for confirmation.")
     var yes = false
 
+    @OptionGroup var s3: S3Options
+
+    func validate() throws {
+        guard (from == nil) != (path == nil) else { throw ValidationError("Specify either --from or --path.") }
+    }
+
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        try Console.confirm(
-            "Replace all buckets, objects, users and keys of the cluster with those in \(path)? Everything written since the snapshot will be lost, and keys deleted since then will work again.",
-            isGiven: yes)
         let node = client.firstNode
+        if let from { try await upload(from, to: node) }
+        guard let path else { return }
+        try confirm(path)
         var request = RestoreRequest(path: path)
+        request.base = base
         if skipLost { request.skipLost = true }
         _ = try await node.ask(.POST, "/metadata/restores", body: AdminJSON.encode(request), seconds: 60)
+        let (restore, bytes) = try await outcome(of: path, on: node)
+        try show(restore, bytes)
+    }
+
+    private func upload(_ source: String, to node: AdminClient) async throws(AdminFailure) {
+        let meter = TransferMeter()
+        defer { meter.clear() }
+        let upload: SnapshotUpload
+        do {
+            let pair = try await SnapshotInput.pair(source, base: base, s3: s3, meter: meter)
+            upload = SnapshotUpload(file: pair.file, base: pair.base)
+        } catch { throw AdminFailure(ofTransfer: error) }
+        meter.clear()
+        try confirm(upload.file.name)
+        let begun = try await upload.send(to: node, skipsLost: skipLost, seconds: seconds(otherwise: 600))
+        let restore = upload.renaming(try await outcome(of: begun.path, on: node).0)
+        try show(restore, AdminJSON.encode(restore))
+    }
+
+    private func confirm(_ name: String) throws(AdminFailure) {
+        try Console.confirm(
+            "Replace all buckets, objects, users and keys of the cluster with those in \(name)? Everything written since the snapshot will be lost, and keys deleted since then will work again.",
+            isGiven: yes)
+    }
+
+    private func outcome(of path: String, on node: AdminClient) async throws(AdminFailure) -> (RestoreDocument, [UInt8]) {
         var (restore, bytes) = try await follow("restoring the snapshot", at: "/metadata/restores") {
             (target) throws(AdminFailure) in
             let bytes: [UInt8]
@@ -51,7 +94,7 @@ struct RestoreSnapshot: AdminCommand {
             restore.lost?.append(contentsOf: more)
         }
         if restore.lost != nil { bytes = AdminJSON.encode(restore) }
-        try show(restore, bytes)
+        return (restore, bytes)
     }
 
     private func show(_ restore: RestoreDocument, _ bytes: [UInt8]) throws(AdminFailure) {
@@ -63,11 +106,12 @@ struct RestoreSnapshot: AdminCommand {
         }
         guard connection.output == .table else { return Console.write(bytes: bytes) }
         Console.write(
-            "The cluster was restored from \(path) (snapshot \(Amount.orUnknown(restore.id))) at log entry "
+            "The cluster was restored from \(restore.path) (snapshot \(Amount.orUnknown(restore.id))) at log entry "
                 + "\(Amount.orUnknown(restore.entry)).")
         if let count = restore.bodiesRescued { Console.write(RestoreDocument.rescueNotice(count)) }
         for object in restore.lost ?? [] { Console.write(object.line) }
         for store in restore.unmarkedStores ?? [] { Console.write(RestoreDocument.unmarkedNotice(store)) }
+        for line in restore.storeNotices ?? [] { Console.write(line) }
         if let claim = restore.lossClaim {
             Console.write(
                 "No outside body from before this restore is deleted, in case the missing ones come back. Once you have restored them, or know that they are gone for good, run `rustfs-admin store drop-claim \(claim)`."

@@ -5,5 +5,7 @@ struct SnapshotCommands: ParsableCommand {
         commandName: "snapshot",
         abstract: "Create, inspect, restore and delete snapshot files.",
         discussion: "`rustfs-metadata restore` creates a data directory from a snapshot file, without a running cluster.",
-        subcommands: [CreateSnapshot.self, InspectSnapshot.self, RestoreSnapshot.self, DeleteSnapshot.self])
+        subcommands: [
+            CreateSnapshot.self, InspectSnapshot.self, RestoreSnapshot.self, DeleteSnapshot.self, ConfirmSnapshot.self,
+        ])
 }
