@@ -35,6 +35,7 @@ let package = Package(
         module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
         module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
         module("Sources/Base/ServerSettings", ["Addresses", "SavedFiles", "TextFormats", "Yams"]),
+        module("Sources/Base/TLSCertificates", ["SavedFiles", "TextFormats", "Logging", "NIOSSL"]),
         module("Sources/Base/Telemetry", ["CoreMetrics", "Logging"]),
         module("Sources/Base/TextFormats"),
         module(
@@ -57,8 +58,9 @@ let package = Package(
         module(
             "Sources/Consensus/PeerTransport",
             [
-                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "SavedFiles", "Telemetry", "Crypto", "Logging",
-                "NIOCore", "NIOPosix", "NIOSSL",
+                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "TLSCertificates", "Telemetry", "Crypto",
+                "Logging",
+                "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL",
             ]),
         module("Sources/Consensus/PromotionCore", ["BodyIdentity", "KeyValueStore", "MetadataState", "Raft", "ReplicaCore"]),
         module("Sources/Consensus/Raft"),
@@ -98,7 +100,8 @@ let package = Package(
             [
                 "Addresses", "Backup", "BodyReplication", "Checksum", "ConnectionFailures", "Engines", "FileAccess",
                 "KeyValueStore", "MetadataState", "PeerTransport", "PromotionCore", "Raft", "ReplicaCore", "Replication",
-                "S3Requests", "SavedFiles", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore", "NIOPosix",
+                "S3Requests", "SavedFiles", "TLSCertificates", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore",
+                "NIOPosix",
             ]),
         module(
             "Sources/Engine/S3Requests",
@@ -130,7 +133,7 @@ let package = Package(
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
                 "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
                 "PromotionCore", "Raft", "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations",
-                "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "TLSCertificates", "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
@@ -147,7 +150,7 @@ let package = Package(
             ["HTTP1Server", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL", "SwiftProtobuf"]),
         module(
             "Sources/Interfaces/HTTP1Server",
-            ["Addresses", "SavedFiles", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+            ["Addresses", "TLSCertificates", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
         module(
             "Sources/Interfaces/Migration",
             [
@@ -199,7 +202,8 @@ let package = Package(
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
                 "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles",
-                "ServerSettings", "SharedOperations", "SnapshotLocations", "Telemetry", "TextFormats", "WebConsole",
+                "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
+                "WebConsole",
                 "ArgumentParser", "Logging",
                 "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
             ]),
@@ -270,7 +274,10 @@ let package = Package(
             ]),
         tests(
             "Tests/HTTP1ServerTests",
-            ["Addresses", "HTTP1Server", "ServerTestKit", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+            [
+                "Addresses", "HTTP1Server", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "NIOSSL",
+            ]),
         tests("Tests/IAMTests", ["AccessPolicy", "IAM"]),
         tests(
             "Tests/KeyManagementTests",
@@ -337,6 +344,7 @@ let package = Package(
         tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
         tests("Tests/SharedOperationsTests", ["Authorization", "MetadataState", "SharedOperations"]),
         tests("Tests/SimulationKitTests", ["Raft", "SimulationKit"]),
+        tests("Tests/TLSCertificatesTests", ["LogTestKit", "ServerTestKit", "TLSCertificates", "Logging"]),
         tests("Tests/SnapshotLocationsTests", ["SnapshotLocations"]),
         tests("Tests/TelemetryTests", ["Telemetry", "Logging", "Metrics"]),
         tests("Tests/TextFormatsTests", ["RandomTestKit", "TextFormats"]),

@@ -1584,6 +1584,20 @@ components:
               used: { type: integer, minimum: 0 }
               limit: { type: integer, minimum: 0 }
         waiting_for_memory: { type: integer, minimum: 0, description: Requests that wait in line for memory on this node. }
+        certificates:
+          type: array
+          description: The certificates and authorities that this node has loaded. Absent without TLS.
+          items:
+            type: object
+            required: [name, setting, state, expires, expires_in_seconds, serial]
+            properties:
+              name: { type: string, enum: [s3, admin, admin_client_ca, peer, peer_ca] }
+              setting: { type: string, description: The configuration key of its file. }
+              state: { type: string, enum: [valid, expiring, expired] }
+              expires: { type: string, description: An RFC 3339 time. }
+              expires_in_seconds: { type: integer, description: By the node's clock. Negative once it has expired. }
+              serial: { type: string, description: The serial number in hexadecimal. }
+              reload_error: { type: string, description: Why the node refuses the files on disk and keeps this certificate. }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }

@@ -4,6 +4,7 @@ import NIOCore
 import NIOHTTP1
 import NIOSSL
 import ServerTestKit
+import TLSCertificates
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct TLSTests {
@@ -28,7 +29,7 @@ import Testing
     @Test("Requests and large bodies pass over TLS, and the handler knows it")
     func roundTrip() async throws {
         try await withFiles { certificate, key in
-            let tls = try HTTPServerConfiguration.tls(certificateFile: certificate, keyFile: key)
+            let tls = try HTTPServerConfiguration.tls(TLSFiles(.s3, certificate: certificate, key: key).load())
             try await withServer(
                 { $0.tls = tls },
                 answer: { request in
@@ -82,7 +83,7 @@ import Testing
             return try await RawClient(port: port, tls: try NIOSSLContext(configuration: configuration))
         }
         try await withFiles { certificate, key in
-            let tls = try HTTPServerConfiguration.tls(certificateFile: certificate, keyFile: key)
+            let tls = try HTTPServerConfiguration.tls(TLSFiles(.s3, certificate: certificate, key: key).load())
             try await withServer({ $0.tls = tls }, answer: { _ in .text("x") }) { server, port in
                 let open = try await client(port, trusting: TestCertificate.certificatePEM)
                 try await open.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -107,7 +108,7 @@ import Testing
     @Test("A client that never ends its handshake makes way at once when all places are taken")
     func eviction() async throws {
         try await withFiles { certificate, key in
-            let tls = try HTTPServerConfiguration.tls(certificateFile: certificate, keyFile: key)
+            let tls = try HTTPServerConfiguration.tls(TLSFiles(.s3, certificate: certificate, key: key).load())
             try await withServer(
                 {
                     $0.tls = tls
@@ -135,16 +136,10 @@ import Testing
                 ("/nonexistent.pem", key, "/nonexistent.pem"), (certificate, "/nonexistent.pem", "/nonexistent.pem"),
                 (certificate, certificate, certificate), (key, key, key),
             ] {
-                do throws(HTTPServerError) {
-                    _ = try HTTPServerConfiguration.tls(certificateFile: certificateFile, keyFile: keyFile)
-                    Issue.record("accepted \(certificateFile), \(keyFile)")
-                } catch {
-                    guard case .unusableTLSFile(let path, _) = error else {
-                        Issue.record("\(error)")
-                        continue
-                    }
-                    #expect(path == blamed)
+                let problem = #expect(throws: TLSFiles.Problem.self) {
+                    try TLSFiles(.s3, certificate: certificateFile, key: keyFile).load()
                 }
+                #expect(problem?.file.path == blamed)
             }
         }
     }

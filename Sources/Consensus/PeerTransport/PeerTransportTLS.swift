@@ -1,7 +1,8 @@
 import Crypto
 import NIOCore
 import NIOSSL
-import SavedFiles
+import Synchronization
+package import TLSCertificates
 
 /// How peers prove to each other that they belong together, and keep what they say to themselves: by a secret that all nodes of
 /// the cluster know, or by certificates.
@@ -9,12 +10,23 @@ import SavedFiles
 /// A dialler may have several ways to speak with a peer, which it tries in turn while the cluster goes over from one to another.
 /// An acceptor takes them all.
 package struct PeerTransportTLS: Sendable {
-    private let clients: [NIOSSLContext]
-    private let server: NIOSSLContext
+    /// Shared by all copies, so that a renewal reaches every lane and call.
+    private final class Current: Sendable {
+        let contexts: Mutex<PeerContexts>
+
+        init(_ contexts: PeerContexts) { self.contexts = Mutex(contexts) }
+    }
+
+    private let current: Current
+    /// Nil with a secret. Renewals take effect only if it is polled.
+    package private(set) var certificates: CertificateWatch?
     /// Connections without any of this are taken too, and dialled where the peer speaks nothing else.
     package var allowsPlain = false
     /// This node's, if it has a secret.
     package var laneKey: LaneKey?
+
+    private var clients: [NIOSSLContext] { current.contexts.withLock { $0.clients } }
+    private var server: NIOSSLContext { current.contexts.withLock { $0.server } }
 
     /// How many ways there are for a dialler.
     var wayCount: Int { clients.count + (allowsPlain ? 1 : 0) }
@@ -65,7 +77,7 @@ extension PeerTransportTLS {
     package init(secrets: [String]) throws(PeerTransportError) {
         let keys = secrets.map(PeerKey.init)
         do {
-            clients = try keys.map { key in
+            let clients = try keys.map { key in
                 var client = Self.preSharedKeyConfiguration
                 client.pskClientProvider = { _ in PSKClientIdentityResponse(key: key.bytes, identity: key.name) }
                 return try NIOSSLContext.forPeers(client)
@@ -75,7 +87,7 @@ extension PeerTransportTLS {
                 guard let key = keys.first(where: { $0.name == context.clientIdentity }) else { throw UnknownPeerKey() }
                 return PSKServerIdentityResponse(key: key.bytes)
             }
-            self.server = try NIOSSLContext.forPeers(server)
+            current = Current(PeerContexts(clients: clients, server: try NIOSSLContext.forPeers(server)))
             laneKey = try LaneKey()
         } catch {
             throw .unusableSecret(reason: "\(error)")
@@ -128,35 +140,26 @@ extension PeerTransportTLS {
     ///   - certificateFile: PEM, the node's own certificate first.
     ///   - keyFile: its PEM key.
     ///   - trustRootsFile: PEM, the authorities whose certificates are accepted.
+    ///   - host: the one at which peers reach this node. A renewed certificate must still name it.
     /// - Throws: `PeerTransportError.unusableTLSFile`, naming the file that could not be read or does not fit.
-    package init(certificateFile: String, keyFile: String, trustRootsFile: String) throws(PeerTransportError) {
-        let chain = try Self.certificates(in: certificateFile).map { NIOSSLCertificateSource.certificate($0) }
-        let roots = NIOSSLTrustRoots.certificates(try Self.certificates(in: trustRootsFile))
-        let key: NIOSSLPrivateKey
+    package init(certificateFile: String, keyFile: String, trustRootsFile: String, host: String? = nil)
+        throws(PeerTransportError)
+    {
+        let files = TLSFiles(.peer, certificate: certificateFile, key: keyFile, authority: trustRootsFile)
         do {
-            key = try PEMFile.privateKey(keyFile)
+            let watch = try CertificateWatch(files) { new, old in
+                PeerContexts.regression(from: old, to: new, in: files, host: host)
+            }
+            let current = Current(try PeerContexts(watch.identity))
+            watch.onRenewal { identity in
+                let renewed = try PeerContexts(identity)
+                current.contexts.withLock { $0 = renewed }
+            }
+            self.current = current
+            certificates = watch
         } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "it \(error)")
+            let problem = error as? TLSFiles.Problem
+            throw .unusableTLSFile(path: problem?.file.path ?? certificateFile, reason: problem?.reason ?? "\(error)")
         }
-        var client = TLSConfiguration.makeClientConfiguration()
-        client.certificateChain = chain
-        client.privateKey = .privateKey(key)
-        client.trustRoots = roots
-        client.minimumTLSVersion = .tlsv13
-        var server = TLSConfiguration.makeServerConfiguration(certificateChain: chain, privateKey: .privateKey(key))
-        server.trustRoots = roots
-        server.minimumTLSVersion = .tlsv13
-        // A dialler may come from any address; its certificate must be of one of the authorities.
-        server.certificateVerification = .noHostnameVerification
-        do {
-            clients = [try NIOSSLContext.forPeers(client)]
-            self.server = try NIOSSLContext.forPeers(server)
-        } catch {
-            throw .unusableTLSFile(path: keyFile, reason: "it does not match the certificate in \(certificateFile)")
-        }
-    }
-
-    private static func certificates(in file: String) throws(PeerTransportError) -> [NIOSSLCertificate] {
-        do { return try PEMFile.certificates(file) } catch { throw .unusableTLSFile(path: file, reason: "it \(error)") }
     }
 }

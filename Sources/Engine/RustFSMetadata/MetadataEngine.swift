@@ -45,7 +45,7 @@ public final class EngineCore: Sendable {
             logger: configuration.logger, skips: { _ in !configuration.appliesLifecycleRules })
         let coordinator = Coordinator(engine, logger: configuration.logger)
         self.coordinator = coordinator
-        workers = coordinator.startWorkers(configuration, lifecycle: lifecycle)
+        workers = coordinator.startWorkers(configuration, lifecycle: lifecycle, certificates: coordinator.peerCertificates)
         closeEngine = close
     }
 

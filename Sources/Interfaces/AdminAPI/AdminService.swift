@@ -109,6 +109,7 @@ package struct AdminService: HTTPRequestHandler {
             status.restore = snapshots?.restore
             status.lastBackup = summary?.lastBackup
             status.programVersion = version
+            status.certificates = node?.certificateDocuments
             return json(.ok, status, request)
         case .version: return json(.ok, ["name": "rustfs-metadata", "version": version], request)
         case .metrics:
@@ -130,6 +131,7 @@ package struct AdminService: HTTPRequestHandler {
         state.notReady = await readiness().obstacle
         state.single = await node?.single?.statusDocument()
         state.cluster = await cluster?.clusterStatus()
+        state.certificates = node?.certificateDocuments
         (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
         return state
     }

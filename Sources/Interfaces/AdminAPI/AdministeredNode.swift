@@ -6,6 +6,7 @@ import KeyValueStore
 import MetadataState
 import Replication
 package import ServerSettings
+package import TLSCertificates
 import TextFormats
 
 /// The parts of a running server that the routes work with.
@@ -20,6 +21,7 @@ package struct AdministeredNode: Sendable {
     let exporter: BackupExporter
     let keys: KeyManager
     let budget: HTTPBufferBudget
+    let certificates: [CertificateWatch]
     let configuration: ServerConfiguration
     /// The accounts of the configuration, the root account first.
     let owners: [Owner]
@@ -28,7 +30,7 @@ package struct AdministeredNode: Sendable {
 
     package init(
         _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
-        keys: KeyManager, budget: HTTPBufferBudget
+        keys: KeyManager, budget: HTTPBufferBudget, certificates: [CertificateWatch]
     ) {
         self.configuration = configuration
         self.coordinator = coordinator
@@ -36,6 +38,7 @@ package struct AdministeredNode: Sendable {
         self.exporter = exporter
         self.keys = keys
         self.budget = budget
+        self.certificates = certificates
         owners = configuration.s3.owners
         readThrough = Set(configuration.readThrough?.buckets ?? [])
     }

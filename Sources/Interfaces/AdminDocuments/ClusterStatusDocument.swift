@@ -195,6 +195,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var lastBackup: LastBackupDocument?
     /// Requests on this node.
     package var waitingForMemory: Int?
+    /// Those of the node that answers. Nil without TLS.
+    package var certificates: [CertificateDocument]?
     package var coordination: CoordinationDocument?
     package var outside: OutsideDocument?
     package var sites: [SiteDocument]?

@@ -26,6 +26,9 @@ static const console_page pages[] = {
     {"buckets.js", (const unsigned char[]){
 #embed "pages/buckets.js"
     , 0}},
+    {"certificates.js", (const unsigned char[]){
+#embed "pages/certificates.js"
+    , 0}},
     {"coordination.js", (const unsigned char[]){
 #embed "pages/coordination.js"
     , 0}},

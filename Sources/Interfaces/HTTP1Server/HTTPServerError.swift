@@ -2,7 +2,6 @@
 package enum HTTPServerError: Error, Sendable, Equatable, CustomStringConvertible {
     case addressInUse(host: String, port: Int)
     case cannotBind(host: String, port: Int, reason: String)
-    case unusableTLSFile(path: String, reason: String)
     /// `start()` was called twice, or after `stop`.
     case alreadyStarted
 
@@ -12,8 +11,6 @@ package enum HTTPServerError: Error, Sendable, Equatable, CustomStringConvertibl
             "cannot listen on \(host):\(port): the address is already in use"
         case .cannotBind(let host, let port, let reason):
             "cannot listen on \(host):\(port): \(reason)"
-        case .unusableTLSFile(let path, let reason):
-            "cannot use \(path) for TLS: \(reason)"
         case .alreadyStarted:
             "the server has already been started"
         }

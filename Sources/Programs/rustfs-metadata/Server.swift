@@ -23,6 +23,7 @@ import S3Requests
 import ServerSettings
 import ServiceLifecycle
 import Synchronization
+import TLSCertificates
 import Telemetry
 import UnixSignals
 import WebConsole
@@ -149,6 +150,7 @@ private struct Node: Service {
         peers: SocketAddress?
     ) async throws {
         let status = NodeStatus()
+        let certificates = try NodeCertificates(configuration, peers: backend.coordinator.peerCertificates)
         let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
         let front = MinIOPaths(before: backend.s3Handler) { [recovery] probe in
             switch probe {
@@ -157,7 +159,7 @@ private struct Node: Service {
             case .dispensable: return await backend.engine.isDispensable()
             }
         }
-        let s3 = HTTPServer(configuration: try s3Configuration(), handler: front, eventLoopGroup: loops, logger: logger)
+        let s3 = HTTPServer(configuration: s3Configuration(certificates), handler: front, eventLoopGroup: loops, logger: logger)
         let listeners = backend.s3Handler.operations.listeners
         // Large bodies are refused below twice the reserve, and the cache of outside stores leaves three times the reserve.
         let copies = BucketCopies(
@@ -165,10 +167,14 @@ private struct Node: Service {
             logger: logger)
         listeners.open(backend.s3Handler.configuration, copies: copies, metrics: server.metrics)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
-        let (admin, console) = try administration(backend, access, history, status, on: loops)
+        let (admin, console) = administration(backend, access, history, status, certificates, on: loops)
         server.metrics.registerHTTPServer("s3") { s3.statistics }
         server.metrics.registerClientMemory(budget)
-        let grpc = try grpcServer(backend, on: loops)
+        let grpc = try grpcServer(backend, certificates, on: loops)
+        certificates.s3?.keepRenewed(s3)
+        certificates.s3?.keepRenewed(grpc?.server)
+        certificates.admin?.keepRenewed(admin)
+        certificates.admin?.keepRenewed(console)
 
         try await ending(with: {
             status.setServing(false)
@@ -192,8 +198,9 @@ private struct Node: Service {
             let grpcAddresses = if let grpc { try await startGRPC(grpc.server) } else { [SocketAddress]() }
             let hangups = await UnixSignalsSequence(trapping: .sighup)
             // Leaving this scope cancels it and waits for it.
-            async let _: Void = renewCertificates(of: s3, grpc?.server, [admin, console], at: hangups)
-            let engineWorkers = backend.coordinator.startWorkers(engineConfiguration, lifecycle: backend.lifecycle)
+            async let _: Void = certificates.reload(at: hangups, logger: logger)
+            let engineWorkers = backend.coordinator.startWorkers(
+                engineConfiguration, lifecycle: backend.lifecycle, certificates: certificates.all)
             status.setServing(true)
             let balancing = Balancing(
                 engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
@@ -221,7 +228,7 @@ private struct Node: Service {
         server.metrics.registerNotifications(deliveries)
         let notifier = Notifier(
             engine: engine, region: configuration.s3.region, copies: copies, figures: deliveries, logger: logger)
-        var workers = [certificateWorker, bootstrap.worker(iam), MasterSecrets.worker(iam, of: engine, server.metrics, logger)]
+        var workers = [bootstrap.worker(iam), MasterSecrets.worker(iam, of: engine, server.metrics, logger)]
         if let engine = engine as? ReplicatedEngine {
             workers += SupplyWatch(engine: engine, keys: backend.keys, logger: logger).workers
         }
@@ -274,47 +281,6 @@ private struct Node: Service {
         logger.info("The server is ready", metadata: ["s3": "\(s3.map(\.authority))", "admin": "\(admin.map(\.authority))"])
     }
 
-    /// What cannot be used changes nothing.
-    private func renewCertificates(
-        of s3: HTTPServer, _ grpc: GRPCServer?, _ admin: [HTTPServer?], at signals: UnixSignalsSequence
-    ) async {
-        for await _ in signals {
-            do {
-                let (s3TLS, adminTLS) = try await NIOThreadPool.singleton.runIfActive { [configuration] in
-                    (try configuration.tls?.load(), try configuration.admin.tls?.load())
-                }
-                if let s3TLS {
-                    try s3.renewTLS(s3TLS)
-                    try grpc?.renewTLS(s3TLS)
-                }
-                if let adminTLS { for server in admin { try server?.renewTLS(adminTLS) } }
-                logger.notice(
-                    "SIGHUP: the certificates were reloaded",
-                    metadata: ["s3": "\(s3TLS != nil)", "admin": "\(adminTLS != nil)"])
-                await warnOfCertificates()
-            } catch {
-                logger.error(
-                    "SIGHUP: the new certificates cannot be used; keeping the old ones", metadata: ["error": "\(error)"])
-            }
-        }
-    }
-
-    /// A node may run for longer than its certificates are valid.
-    private var certificateWorker: Worker {
-        Worker("certificates", WorkerSchedule(every: .seconds(86_400), delay: .seconds(86_400))) { _ in
-            await warnOfCertificates()
-            return .idle
-        }
-    }
-
-    private func warnOfCertificates() async {
-        try? await NIOThreadPool.singleton.runIfActive { [configuration, logger] in
-            TLSFileCheck.run(configuration) { _, key, message in
-                logger.warning("A certificate needs attention", metadata: ["key": "\(key)", "remark": "\(message)"])
-            }
-        }
-    }
-
     private func endAtSecondSignal() async {
         for await signal in await UnixSignalsSequence(trapping: .sigterm, .sigint) {
             logger.warning("Received a second signal: exiting without waiting for requests", metadata: ["signal": "\(signal)"])
@@ -328,13 +294,14 @@ extension Node {
     private func administration(
         _ backend: Backend<some ServedEngine, some ObjectEngine>, _ access: any AccessAdministration,
         _ history: RequestHistory,
-        _ status: NodeStatus, on loops: MultiThreadedEventLoopGroup
-    ) throws -> (admin: HTTPServer, console: HTTPServer?) {
+        _ status: NodeStatus, _ certificates: NodeCertificates, on loops: MultiThreadedEventLoopGroup
+    ) -> (admin: HTTPServer, console: HTTPServer?) {
         let node = AdministeredNode(
             configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
-            keys: backend.keys, budget: budget)
+            keys: backend.keys, budget: budget, certificates: certificates.all)
         server.metrics.registerCollector { await node.samples() }
         server.metrics.registerCollector { node.workerSamples() }
+        server.metrics.registerCollector { node.certificateSamples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
                 version: Version.ofBuild, metrics: server.metrics,
@@ -344,11 +311,13 @@ extension Node {
                 node: node, access: access, tenants: { TenantDocument.all(backend.gate.figures) },
                 credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
         }
-        func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) throws -> HTTPServer {
-            HTTPServer(configuration: try adminConfiguration(address), handler: handler, eventLoopGroup: loops, logger: logger)
+        func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) -> HTTPServer {
+            HTTPServer(
+                configuration: adminConfiguration(address, certificates), handler: handler, eventLoopGroup: loops,
+                logger: logger)
         }
         let admin = configuration.admin.address
-        guard configuration.console.isEnabled else { return (try listener(service(at: admin), at: admin), nil) }
+        guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil) }
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
         settings.heldBodyCount = { backend.engine.bodies.heldCount }
@@ -356,28 +325,29 @@ extension Node {
             settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,
             admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
         server.metrics.registerCollector { console.signInSamples }
-        guard let own else { return (try listener(console, at: admin), nil) }
-        return (try listener(service(at: admin), at: admin), try listener(console, at: own))
+        guard let own else { return (listener(console, at: admin), nil) }
+        return (listener(service(at: admin), at: admin), listener(console, at: own))
     }
 
-    private func adminConfiguration(_ address: NetworkAddress) throws -> HTTPServerConfiguration {
+    private func adminConfiguration(_ address: NetworkAddress, _ certificates: NodeCertificates) -> HTTPServerConfiguration {
         var http = HTTPServerConfiguration(host: address.host, port: address.port)
         http.limits.connectionCountMax = connections.admin
         http.limits.connectionCountMaxPerAddress = connections.adminPerAddress(
             configuration, hasProbes: address == configuration.admin.address)
         // A page is small.
         http.limits.heldByteCountMax = 32 << 20
-        http.tls = try configuration.admin.tls?.load()
+        http.tls = certificates.admin?.serverTLS
         return http
     }
 
     /// - Returns: nil: the configuration has switched it off.
     private func grpcServer(
-        _ backend: Backend<some ServedEngine, some ObjectEngine>, on loops: MultiThreadedEventLoopGroup
+        _ backend: Backend<some ServedEngine, some ObjectEngine>, _ certificates: NodeCertificates,
+        on loops: MultiThreadedEventLoopGroup
     ) throws -> (server: GRPCServer, health: GRPCHealth)? {
         guard let address = configuration.grpc.address else { return nil }
         let limits = configuration.s3.limits
-        var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: try configuration.tls?.load())
+        var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: certificates.s3?.serverTLS)
         grpc.limits.connectionCountMax = connections.grpc
         grpc.limits.connectionCountMaxPerAddress = limits.connectionCountMaxPerAddress
         grpc.limits.budget = budget
@@ -398,10 +368,10 @@ extension Node {
         return (server, health)
     }
 
-    private func s3Configuration() throws -> HTTPServerConfiguration {
+    private func s3Configuration(_ certificates: NodeCertificates) -> HTTPServerConfiguration {
         let s3 = configuration.s3
         var http = HTTPServerConfiguration(host: s3.address.host, port: s3.address.port)
-        http.tls = try configuration.tls?.load()
+        http.tls = certificates.s3?.serverTLS
         http.limits.requestLineByteCountMax = s3.limits.requestLineBytesMax
         http.limits.headersByteCountMax = s3.limits.headerBytesMax
         http.limits.headerCountMax = s3.limits.headerCountMax

@@ -1,11 +1,15 @@
 package import Engines
+package import TLSCertificates
 
 extension Coordinator {
     /// Starts the workers that both the server and the library run. The engine starts those for its own storage.
-    package func startWorkers(_ configuration: EngineConfiguration, lifecycle: LifecycleWorker) -> WorkerGroup {
-        let workers = [
+    package func startWorkers(
+        _ configuration: EngineConfiguration, lifecycle: LifecycleWorker, certificates: [CertificateWatch]
+    ) -> WorkerGroup {
+        var workers = [
             leases.makeWorker(), lifecycle.worker(on: engine), ChangeRetention(configuration).worker(on: engine), mover.worker,
         ]
+        workers += certificateWorkers(certificates, logger: configuration.logger)
         // An offline command opens a single node too, and must not scrub it.
         let checks = (engine as? LocalEngine)?.integrity.workers ?? []
         return engine.workers.start(workers + checks + MetadataUpkeep(engine).workers + collector.workers + scrub.workers)

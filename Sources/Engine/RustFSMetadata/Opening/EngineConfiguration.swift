@@ -119,6 +119,7 @@ public struct ClusterConfiguration: Sendable {
         /// others are earlier secrets, which are still accepted while the cluster rotates to the new one.
         case secrets([String])
         /// Mutual TLS with PEM files. Each node presents a certificate signed by an authority in `authorityFile`.
+        /// The engine loads renewed files by itself.
         case certificates(certificateFile: String, privateKeyFile: String, authorityFile: String)
         /// Anyone who can reach the port is trusted as a node. This is rejected for addresses that other machines can reach,
         /// unless ``ClusterConfiguration/allowsInsecurePeers`` is set.

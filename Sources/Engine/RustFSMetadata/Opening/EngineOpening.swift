@@ -189,7 +189,8 @@ extension PeerTransportTLS {
         switch cluster.security {
         case .secrets(let secrets): try self.init(secrets: secrets)
         case .certificates(let certificate, let key, let authority):
-            try self.init(certificateFile: certificate, keyFile: key, trustRootsFile: authority)
+            let address = try? NetworkAddress(parsing: cluster.ownAddress, emptyHost: "0.0.0.0")
+            try self.init(certificateFile: certificate, keyFile: key, trustRootsFile: authority, host: address?.host)
         case .none: return nil
         }
         allowsPlain = cluster.allowsInsecurePeers

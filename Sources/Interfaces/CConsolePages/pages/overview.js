@@ -2,6 +2,7 @@
 import {overview, session} from "./api.js";
 import {autopilotProblems, tenantProblems} from "./autopilot.js";
 import {backupLine, backupProblems} from "./backups.js";
+import {certificateCard, certificateProblems} from "./certificates.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {limitProblems, quotaProblems} from "./quotas.js";
@@ -19,6 +20,7 @@ const charts = [
 
 export async function cluster(_, signal) {
   const [health, picture, plots] = [h("div.stack", {"aria-live": "polite"}), h("div"), h("div.columns")];
+  const certificates = h("div");
   let history = [];
   async function look() {
     const state = await overview(history.at(-1)?.time ?? 0);
@@ -27,10 +29,12 @@ export async function cluster(_, signal) {
     const found = [
       ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state), ...backupProblems(state.last_backup),
       ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit), ...limitProblems(state),
+      ...certificateProblems(state.node.certificates),
     ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
     update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`), epoch && h("p.quiet", `Epoch: ${epoch}`), backupLine(state));
     update(plots, charts.map(each => chart(...each, history)));
+    update(certificates, certificateCard(state.node.certificates));
     return state.node;
   }
   const {version} = await look();
@@ -38,7 +42,7 @@ export async function cluster(_, signal) {
     "bad", error.message, h("p", "This page is out of date. You can open the console on any other node.")))));
   return [
     row(h("h1", "Overview"), h("span.quiet", `Version ${version}`)), health, card("Nodes", null, picture),
-    h("h2", "S3 requests on this node"), plots,
+    h("h2", "S3 requests on this node"), plots, certificates,
   ];
 }
 

@@ -100,6 +100,12 @@ struct Status: AdminCommand {
         if let quotas = status.quotasNearLimit, !quotas.isEmpty { lines += [""] + quotas.map(\.line) }
         if let accounts = status.accountsNearLimit, !accounts.isEmpty { lines += [""] + accounts.map(\.line) }
         if let count = status.waitingForMemory, count > 0 { lines += ["", "Requests that wait for memory: \(count)"] }
+        if let certificates = status.certificates {
+            var table = TextTable([("CERTIFICATE", .left), ("STATE", .left), ("EXPIRES", .left), ("SERIAL", .left)])
+            for one in certificates { table.add([one.name, one.state.rawValue, one.expires, one.serial]) }
+            lines += [""] + table.lines
+            lines += certificates.flatMap(\.problems)
+        }
         if let counts = status.coordination {
             if counts.leases + counts.expiredLeases > 0 {
                 lines += ["", "Leases: \(counts.leases) live, \(counts.expiredLeases) expired"]

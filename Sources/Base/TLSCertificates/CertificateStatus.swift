@@ -1,0 +1,27 @@
+import NIOSSL
+import TextFormats
+
+/// A certificate or an authority that is in use.
+package struct CertificateStatus: Sendable {
+    package let name: String
+    package let file: TLSFiles.File
+    package let validity: Validity
+    package let serial: String
+    /// Why the files on disk are not the ones in use.
+    package var refusal: TLSFiles.Problem?
+
+    /// The certificate, and then the authority if there is one.
+    static func all(of identity: TLSIdentity, in files: TLSFiles, refusal: TLSFiles.Problem?, at now: Int) -> [Self] {
+        func serial(_ certificate: NIOSSLCertificate) -> String {
+            String(decoding: Hexadecimal.encode(certificate.serialNumber), as: UTF8.self)
+        }
+        let port = files.port.rawValue
+        var all = [Self(name: port, file: files.certificate, validity: identity.validity, serial: serial(identity.chain[0]))]
+        if let file = files.authority, let authority = identity.decisiveAuthority(for: files.port, at: now) {
+            let name = files.port == .peer ? "\(port)_ca" : "\(port)_client_ca"
+            all.append(Self(name: name, file: file, validity: Validity(authority), serial: serial(authority)))
+        }
+        all[all.firstIndex { $0.file == refusal?.file } ?? 0].refusal = refusal
+        return all
+    }
+}
