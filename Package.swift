@@ -138,6 +138,7 @@ let package = Package(
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
         module("Sources/Interfaces/CInflate"),
+        module("Sources/Interfaces/Doctor", ["AdminDocuments"]),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
@@ -191,7 +192,8 @@ let package = Package(
         program(
             "Sources/Programs/rustfs-admin",
             [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Migration", "S3Requests", "SavedFiles",
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration", "S3Requests",
+                "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
             ]),
@@ -256,6 +258,7 @@ let package = Package(
             ]),
         tests("Tests/ChecksumTests", ["Checksum"]),
         tests("Tests/ConnectionFailuresTests", ["ConnectionFailures", "NIOCore"]),
+        tests("Tests/DoctorTests", ["AdminDocuments", "Doctor"]),
         tests("Tests/EncryptionTests", ["BodyIdentity", "Encryption", "Engines", "MetadataState", "Crypto", "NIOCore"]),
         tests(
             "Tests/EnginesTests",

@@ -708,6 +708,14 @@ paths:
       responses:
         "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/LostBodies" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /diagnosis:
+    get:
+      summary: Collect a report from every member, for `rustfs-admin doctor`
+      description: Needs no quorum. Waits at most 10 seconds for the other members, and leaves out those that do not answer.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Diagnosis" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /workers:
     get:
       summary: List this node's background workers
@@ -1583,6 +1591,25 @@ components:
               resource: { type: string, enum: [buckets, iam_bytes, leases, recent_request_bytes, lasting_request_bytes] }
               used: { type: integer, minimum: 0 }
               limit: { type: integer, minimum: 0 }
+        disks:
+          type: array
+          description: The file systems of this node, each named after the first directory that is on it.
+          items:
+            type: object
+            required: [name, free_bytes, total_bytes, required_bytes, state]
+            properties:
+              name: { type: string, enum: [kv_path, mx_path, log_dir, snapshot_dir] }
+              free_bytes: { type: integer, minimum: 0 }
+              total_bytes: { type: integer, minimum: 0 }
+              required_bytes: { type: integer, minimum: 0, description: The disk is full with less free space. }
+              state: { type: string, enum: [ok, low, full] }
+        recent_requests:
+          type: object
+          description: The S3 requests on this node in the last five minutes.
+          required: [total, failed]
+          properties:
+            total: { type: integer, minimum: 0 }
+            failed: { type: integer, minimum: 0, description: With a 5xx status other than 501. }
         waiting_for_memory: { type: integer, minimum: 0, description: Requests that wait in line for memory on this node. }
         certificates:
           type: array
@@ -1881,6 +1908,25 @@ components:
         version_id: { type: string }
         upload_id: { type: string }
         part_number: { type: integer }
+    Diagnosis:
+      type: object
+      required: [reports]
+      properties:
+        reports:
+          type: array
+          description: That of the responding node comes first.
+          items:
+            type: object
+            required: [status, time_ms, workers, settings, weaknesses, master_key_missing, keyring, key_problems]
+            properties:
+              status: { $ref: "#/components/schemas/Status" }
+              time_ms: { type: integer, minimum: 0, description: "The node's own clock, since 1970." }
+              workers: { type: array, items: { $ref: "#/components/schemas/Worker" } }
+              settings: { type: object, additionalProperties: true, description: "The values in effect as text, without secrets." }
+              weaknesses: { type: array, items: { type: object, properties: { code: { type: string }, message: { type: string } } } }
+              master_key_missing: { type: boolean }
+              keyring: { type: array, items: { $ref: "#/components/schemas/KeyVersion" }, description: Numbers replace the fingerprints. }
+              key_problems: { type: array, items: { type: string } }
     Workers:
       type: object
       required: [workers]

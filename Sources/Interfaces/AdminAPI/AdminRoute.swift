@@ -46,7 +46,7 @@ package struct AdminRoute: Sendable {
         .adoptLineage, .bucketPlace, .placeBucket,
         .defaultPlace, .placeByDefault, .autopilot, .setPlan, .pauseAutopilot, .resumeAutopilot, .deletePlan, .createToken,
         .listTokens, .revokeToken, .listSites, .switchSite, .promote, .listLost, .listTenants, .setTenant, .drain, .undrain,
-        .listWorkers,
+        .listWorkers, .diagnosis,
     ]
 
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.
@@ -76,6 +76,7 @@ struct AdminCall: Sendable {
     let bucketsIfAny: (any BucketAdministration)?
     let nodeIfAny: AdministeredNode?
     let tenants: @Sendable () async -> TenantListDocument
+    let report: @Sendable () async -> DiagnosisDocument.Report?
     let caller: AdminCaller?
     /// The text in the place of `{id}`.
     let pathID: Substring

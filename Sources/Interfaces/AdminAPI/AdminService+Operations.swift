@@ -84,7 +84,7 @@ extension AdminService {
         AdminCall(
             clusterIfAny: cluster, snapshotsIfAny: snapshots, accessIfAny: access,
             bucketsIfAny: buckets, nodeIfAny: node,
-            tenants: { await tenantList() }, caller: caller, pathID: id, query: query, body: body)
+            tenants: { await tenantList() }, report: { await report() }, caller: caller, pathID: id, query: query, body: body)
     }
 
     static func body(of request: HTTPRequest, upTo bodyByteCountMax: Int) async throws(AdminError) -> [UInt8] {

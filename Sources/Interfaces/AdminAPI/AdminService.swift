@@ -99,17 +99,7 @@ package struct AdminService: HTTPRequestHandler {
             let ask = reads.isEmpty ? readiness : eventualReadiness
             return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
-            let summary = await node?.summary()
-            let own = if let cluster { Optional(await cluster.clusterStatus()) } else { await node?.single?.statusDocument() }
-            guard var status = own else { return error(AdminError.notInCluster, request) }
-            (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
-            (status.coordination, status.outside) = (summary?.coordination, summary?.outside)
-            (status.accountsNearLimit, status.waitingForMemory) = (summary?.accountsNearLimit, summary?.waitingForMemory)
-            status.snapshotExport = snapshots?.export
-            status.restore = snapshots?.restore
-            status.lastBackup = summary?.lastBackup
-            status.programVersion = version
-            status.certificates = node?.certificateDocuments
+            guard let status = await status() else { return error(AdminError.notInCluster, request) }
             return json(.ok, status, request)
         case .version: return json(.ok, ["name": "rustfs-metadata", "version": version], request)
         case .metrics:
@@ -117,6 +107,22 @@ package struct AdminService: HTTPRequestHandler {
             let format = ExpositionFormat.negotiate(accept: accept)
             return reply(.ok, format.contentType, await metrics.exposition(format: format), request)
         }
+    }
+
+    func status() async -> ClusterStatusDocument? {
+        let summary = await node?.summary()
+        let own = if let cluster { Optional(await cluster.clusterStatus()) } else { await node?.single?.statusDocument() }
+        guard var status = own else { return nil }
+        (status.lifecycle, status.quotasNearLimit) = (summary?.lifecycle, summary?.quotasNearLimit)
+        (status.coordination, status.outside) = (summary?.coordination, summary?.outside)
+        (status.accountsNearLimit, status.waitingForMemory) = (summary?.accountsNearLimit, summary?.waitingForMemory)
+        status.snapshotExport = snapshots?.export
+        status.restore = snapshots?.restore
+        status.lastBackup = summary?.lastBackup
+        status.programVersion = version
+        status.certificates = node?.certificateDocuments
+        (status.disks, status.recentRequests) = (node?.disks.documents, node?.observations.recentRequests())
+        return status
     }
 
     /// Nil: the request is for a host that no stranger's web page can have.
@@ -133,6 +139,7 @@ package struct AdminService: HTTPRequestHandler {
         state.cluster = await cluster?.clusterStatus()
         state.certificates = node?.certificateDocuments
         (state.snapshot, state.restore) = (snapshots?.export, snapshots?.restore)
+        state.disks = node?.disks.documents
         return state
     }
 

@@ -27,6 +27,8 @@ package struct AdministeredNode: Sendable {
     let owners: [Owner]
     /// The buckets that are read through from another server.
     let readThrough: Set<String>
+    package let disks: DiskWatch
+    package var observations = ServerObservations()
 
     package init(
         _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
@@ -39,6 +41,7 @@ package struct AdministeredNode: Sendable {
         self.keys = keys
         self.budget = budget
         self.certificates = certificates
+        disks = DiskWatch(configuration, cluster: coordinator.engine as? ReplicatedEngine)
         owners = configuration.s3.owners
         readThrough = Set(configuration.readThrough?.buckets ?? [])
     }

@@ -140,6 +140,7 @@ package struct NodeStateDocument: Encodable, Sendable {
     package var cluster: ClusterStatusDocument?
     /// In place of `cluster` on a single node.
     package var single: ClusterStatusDocument?
+    package var disks: [DiskDocument]?
     package var certificates: [CertificateDocument]?
     package var snapshot: SnapshotExportDocument?
     package var restore: RestoreDocument?

@@ -195,6 +195,9 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var lastBackup: LastBackupDocument?
     /// Requests on this node.
     package var waitingForMemory: Int?
+    /// Both are of the node that answers.
+    package var disks: [DiskDocument]?
+    package var recentRequests: RecentRequestsDocument?
     /// Those of the node that answers. Nil without TLS.
     package var certificates: [CertificateDocument]?
     package var coordination: CoordinationDocument?

@@ -1,3 +1,4 @@
+package import AdminDocuments
 package import Engines
 import S3API
 import Synchronization
@@ -35,21 +36,31 @@ package final class RequestHistory: Sendable {
         }
 
         func count(_ status: String) -> Double { byStatus.filter { $0.key.hasPrefix(status) }.values.reduce(0, +) }
+        var failedCount: Double { count("5") - count("501") }
     }
 
     private static let stepSeconds = 5
     package static let pointCountMax = 3600 / stepSeconds
+    private static let recentCountMax = 300 / stepSeconds
 
     private let totals: @Sendable () -> Totals
-    private let state: Mutex<(last: Totals, points: [Point])>
+    /// `recent` has the totals at the looks of the last five minutes, and is never empty.
+    private let state: Mutex<(recent: [Totals], points: [Point])>
 
     package init(_ metrics: PrometheusMetricsFactory, traffic: @escaping @Sendable () -> Traffic) {
         totals = { Totals(metrics, traffic()) }
-        state = Mutex((Totals(metrics, traffic()), []))
+        state = Mutex(([Totals(metrics, traffic())], []))
     }
 
     /// The oldest first. - Parameter time: in seconds since 1970.
     package func points(after time: Int) -> [Point] { state.withLock { $0.points.filter { $0.time > time } } }
+
+    package var recent: RecentRequestsDocument {
+        let first = state.withLock { $0.recent[0] }
+        let now = totals()
+        return RecentRequestsDocument(
+            total: UInt64(max(0, now.count("") - first.count(""))), failed: UInt64(max(0, now.failedCount - first.failedCount)))
+    }
 
     package var worker: Worker {
         let schedule = WorkerSchedule(every: .seconds(Self.stepSeconds))
@@ -65,14 +76,15 @@ package final class RequestHistory: Sendable {
     package func look(at time: Int, seconds: Double) {
         let now = totals()
         state.withLock { state in
-            let last = state.last
+            let last = state.recent.last ?? now
             func rate(_ count: (Totals) -> Double) -> Double { ((count(now) - count(last)) / seconds * 10).rounded() / 10 }
             let durations = zip(now.durations, last.durations).map { Double($0) - Double($1) }
             let point = Point(
                 time: time, requests: rate { $0.count("") }, refused: rate { $0.count("4") }, failed: rate { $0.count("5") },
                 bytesReceived: rate { Double($0.traffic.received) }, bytesSent: rate { Double($0.traffic.sent) },
                 median: Self.quantile(0.5, of: durations), p99: Self.quantile(0.99, of: durations))
-            state = (now, state.points.suffix(Self.pointCountMax - 1) + [point])
+            state.recent = state.recent.suffix(Self.recentCountMax - 1) + [now]
+            state.points = state.points.suffix(Self.pointCountMax - 1) + [point]
         }
     }
 

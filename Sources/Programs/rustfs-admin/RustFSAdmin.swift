@@ -9,8 +9,8 @@ struct RustFSAdmin: AsyncParsableCommand {
         commandName: "rustfs-admin",
         abstract: "Administer a rustfs-metadata cluster.",
         discussion: """
-            Exit codes: 0 success, 1 request rejected or bad snapshot file, 2 outcome unknown, 3 migrated with lost \
-            permissions, 64 invalid command line or request, 66 unreadable file, 69 no node available, \
+            Exit codes: 0 success, 1 request rejected, failed check or bad snapshot file, 2 outcome unknown, \
+            3 migrated with lost permissions, 64 invalid command line or request, 66 unreadable file, 69 no node available, \
             70 invalid response, 77 permission denied.
 
             docs/operations/admin.md shows how to use each command.
@@ -21,6 +21,7 @@ struct RustFSAdmin: AsyncParsableCommand {
             BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
             StoreCommands.self, LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self,
             KeyCommands.self, PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
+            DoctorCommand.self,
         ]
     )
 

@@ -87,7 +87,7 @@ struct Serve: AsyncParsableCommand {
         report(loaded, to: logger)
         do {
             try await Server(
-                configuration: loaded.configuration, metrics: metrics, trail: trail, logger: logger, restart: restart,
+                loaded: loaded, metrics: metrics, trail: trail, logger: logger, restart: restart,
                 configurationFault: { [self] in faultOfReading(again: loaded.configuration) }
             ).run()
         } catch {

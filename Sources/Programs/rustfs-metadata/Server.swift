@@ -30,13 +30,15 @@ import WebConsole
 
 /// Wires the parts of a node, in the order of their needs, and takes them down in the reverse one. It decides nothing.
 struct Server: Service {
-    let configuration: ServerConfiguration
+    let loaded: LoadedConfiguration
     let metrics: PrometheusMetricsFactory
     let trail: AuditTrail
     let logger: Logger
     let restart: SelfRestart
     /// See `Recovery`.
     let configurationFault: @Sendable () -> String?
+
+    var configuration: ServerConfiguration { loaded.configuration }
 
     /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
     /// nothing that was acknowledged.
@@ -167,7 +169,8 @@ private struct Node: Service {
             logger: logger)
         listeners.open(backend.s3Handler.configuration, copies: copies, metrics: server.metrics)
         let history = RequestHistory(server.metrics) { (s3.statistics.bytesReceived, s3.statistics.bytesSent) }
-        let (admin, console) = administration(backend, access, history, status, certificates, on: loops)
+        let (admin, console, disks) = administration(backend, access, history, status, certificates, on: loops)
+        await disks.refresh()
         server.metrics.registerHTTPServer("s3") { s3.statistics }
         server.metrics.registerClientMemory(budget)
         let grpc = try grpcServer(backend, certificates, on: loops)
@@ -206,7 +209,7 @@ private struct Node: Service {
                 engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
                 isStopping: { !status.isServing })
             let serverWorkers = backend.engine.workers.start(
-                [history.worker, balancing.worker] + workers(backend, access, copies))
+                [history.worker, disks.worker, balancing.worker] + workers(backend, access, copies))
             // They wind down while the last requests finish. The engine waits for them when it closes.
             defer { for group in [engineWorkers, serverWorkers] { group.cancel() } }
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
@@ -295,12 +298,16 @@ extension Node {
         _ backend: Backend<some ServedEngine, some ObjectEngine>, _ access: any AccessAdministration,
         _ history: RequestHistory,
         _ status: NodeStatus, _ certificates: NodeCertificates, on loops: MultiThreadedEventLoopGroup
-    ) -> (admin: HTTPServer, console: HTTPServer?) {
-        let node = AdministeredNode(
+    ) -> (admin: HTTPServer, console: HTTPServer?, disks: DiskWatch) {
+        var observed = AdministeredNode(
             configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
             keys: backend.keys, budget: budget, certificates: certificates.all)
+        observed.observations.loaded = server.loaded
+        observed.observations.recentRequests = { history.recent }
+        observed.observations.isMasterKeyMissing = { backend.s3Handler.iam.isMasterKeyMissing }
+        let node = observed
         server.metrics.registerCollector { await node.samples() }
-        server.metrics.registerCollector { node.workerSamples() }
+        server.metrics.registerCollector { node.workerSamples() + node.disks.samples }
         server.metrics.registerCollector { node.certificateSamples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
@@ -317,7 +324,8 @@ extension Node {
                 logger: logger)
         }
         let admin = configuration.admin.address
-        guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil) }
+        service(at: admin).answerReportCalls()
+        guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil, node.disks) }
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
         settings.heldBodyCount = { backend.engine.bodies.heldCount }
@@ -325,8 +333,8 @@ extension Node {
             settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,
             admin: service(at: own ?? admin), history: history, trail: server.trail, logger: logger)
         server.metrics.registerCollector { console.signInSamples }
-        guard let own else { return (listener(console, at: admin), nil) }
-        return (listener(service(at: admin), at: admin), listener(console, at: own))
+        guard let own else { return (listener(console, at: admin), nil, node.disks) }
+        return (listener(service(at: admin), at: admin), listener(console, at: own), node.disks)
     }
 
     private func adminConfiguration(_ address: NetworkAddress, _ certificates: NodeCertificates) -> HTTPServerConfiguration {

@@ -80,5 +80,5 @@ extension AdministeredNode {
 }
 
 extension KeyVersion {
-    fileprivate var document: KeyVersionDocument { KeyVersionDocument(source: source, name: name, version: version) }
+    var document: KeyVersionDocument { KeyVersionDocument(source: source, name: name, version: version) }
 }

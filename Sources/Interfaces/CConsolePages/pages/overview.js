@@ -51,7 +51,7 @@ function allIsWell(status) {
   return note("good", `All is well. ${spare ? `The cluster keeps running if ${counted(spare, "node fails", "nodes fail")}.` : "To tolerate a failure, a cluster needs three voting nodes."}`);
 }
 
-function* problems({node: {cluster: status, single, not_ready}, disk_free_bytes, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
+function* problems({node: {cluster: status, single, disks = [], not_ready}, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
   const guide = page => h("small", `See docs/operations/${page}.md`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.superseding_epoch) {
@@ -75,7 +75,7 @@ function* problems({node: {cluster: status, single, not_ready}, disk_free_bytes,
     if (codes.join() === "silent" && node.role === "learner" && isInSilentSite(node, status.sites)) continue;
     const connection = node.connection_error && h("p", `No connection to ${node.connection_error}`);
     // These have notes of their own.
-    const noted = ["silent", "other_disk", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
+    const noted = ["silent", "other_disk", "disk_full", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
     const others = (node.problems ?? []).filter(problem => !noted.includes(problem.code));
     if (others.length) {
       yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("monitor"));
@@ -114,10 +114,11 @@ function* problems({node: {cluster: status, single, not_ready}, disk_free_bytes,
     const {damaged_blocks, repaired_blocks} = status.bodies;
     yield note("warning", "This node's disk is corrupting data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Replace the disk.`), guide("lose-a-disk"));
   }
-  for (const {id, disk_free_bytes: free} of status?.nodes ?? [{disk_free_bytes}]) {
-    // Large objects are refused below twice the reserve.
-    if (!(free < 4 * reserved_bytes)) continue;
-    const [tone, how] = free < 2 * reserved_bytes ? ["bad", "full"] : ["warning", "almost full"];
+  for (const {id, disk_free_bytes: free, problems: found = []} of status?.nodes ?? [{}]) {
+    const states = id === status?.node_id ? disks.map(disk => disk.state) : [free < 4 * reserved_bytes && "low"];
+    const isFull = states.includes("full") || found.some(problem => problem.code === "disk_full");
+    if (!isFull && !states.includes("low")) continue;
+    const [tone, how] = isFull ? ["bad", "full"] : ["warning", "almost full"];
     yield note(tone, `The disk of ${id ? `node ${id}` : "this node"} is ${how}`, h("p", "Delete objects or old versions, or add disk space."), guide("full-disk"));
   }
   if (history.some(point => point.failed && point.time > now - 60)) {
@@ -125,10 +126,10 @@ function* problems({node: {cluster: status, single, not_ready}, disk_free_bytes,
   }
 }
 
-function nodes({node: {cluster: status, single, not_ready}, disk_free_bytes, master_key_missing}) {
+function nodes({node: {cluster: status, single, disks = [], not_ready}, disk_free_bytes, master_key_missing}) {
   const space = free => free !== undefined && ["Disk", `${bytes(free)} free`];
   const box = (name, state, pairs) => h("div", h(`div.node.${toneOf(state)}`, row(h("strong.grow", name), state), facts(pairs)));
-  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing || single?.store.damage || single?.bodies.missing ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
+  if (!status?.nodes.length) return h("div.tier", box("This node", not_ready ? "not ready" : master_key_missing || single?.store.damage || single?.bodies.missing || disks.some(disk => disk.state === "full") ? "unhealthy" : "healthy", [space(disk_free_bytes)]));
   const member = node => box(`Node ${node.id} · ${roleOf(node)}`, node.status, [
     ["Address", node.address + (node.id === status.node_id ? " (this)" : "")],
     status.leader_id && node.lag_ms !== undefined && ["Lag", seconds(node.lag_ms)],

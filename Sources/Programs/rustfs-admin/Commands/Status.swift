@@ -93,6 +93,15 @@ struct Status: AdminCommand {
             // Without `lifecycle`, the node could not read its state.
             lines += ["", "Last good backup: none recorded"]
         }
+        if let disks = status.disks, !disks.isEmpty {
+            lines.append("")
+            for disk in disks {
+                let state = disk.state == .full ? "FULL, " : disk.state == .low ? "almost full, " : ""
+                lines.append(
+                    "Disk of \(disk.name): \(state)\(Amount.bytes(disk.freeBytes)) of \(Amount.bytes(disk.totalBytes)) free")
+            }
+        }
+        if let requests = status.recentRequests, requests.failed > 0 { lines += ["", requests.line] }
         if let outside = status.outside { lines += [""] + outside.lines }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines

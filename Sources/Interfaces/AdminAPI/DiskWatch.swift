@@ -1,0 +1,69 @@
+import AdminDocuments
+package import Engines
+import Glibc
+import NIOPosix
+import Replication
+import ServerSettings
+import Synchronization
+package import Telemetry
+
+/// The free space of a node's file systems. Pages show the last measurement, so that they answer while a disk hangs.
+package final class DiskWatch: Sendable {
+    private let directories: [(name: String, path: String)]
+    private let reservedBytes: UInt64
+    private let cluster: ReplicatedEngine?
+    private let latest = Mutex<[DiskDocument]>([])
+
+    init(_ configuration: ServerConfiguration, cluster: ReplicatedEngine?) {
+        let local = configuration.metadata.local
+        var directories: [(name: String, path: String)] = [("kv_path", local.kvPath), ("mx_path", local.mxPath)]
+        if cluster != nil, let raft = configuration.metadata.replication?.raft {
+            directories += [("log_dir", raft.logDirectory), ("snapshot_dir", raft.snapshotDirectory)]
+        }
+        self.directories = directories
+        self.cluster = cluster
+        reservedBytes = UInt64(configuration.storage.reservedBytes)
+    }
+
+    var documents: [DiskDocument] { latest.withLock { $0 } }
+
+    package var worker: Worker {
+        Worker("disk-space", WorkerSchedule(every: .seconds(1))) { [self] _ in
+            await refresh()
+            return .idle
+        }
+    }
+
+    package func refresh() async {
+        guard let disks = await NIOThreadPool.singleton.runBlocking({ self.measure() }) else { return }
+        latest.withLock { $0 = disks }
+        cluster?.node.report(isDiskFull: disks.contains { $0.state == .full })
+    }
+
+    package var samples: [MetricSample] {
+        documents.flatMap { disk -> [MetricSample] in
+            let labels = [("disk", disk.name)]
+            return [
+                .gauge("disk_free_bytes", "Free space on the file system.", disk.freeBytes, labels: labels),
+                .gauge("disk_size_bytes", "Size of the file system.", disk.totalBytes, labels: labels),
+                .gauge("disk_required_bytes", "Free space below which the disk is full.", disk.requiredBytes, labels: labels),
+                .flag("disk_low", "1 while the disk is almost full, or full.", disk.state != .ok, labels: labels),
+                .flag("disk_full", "1 while the disk is too full for some or all writes.", disk.state == .full, labels: labels),
+            ]
+        }
+    }
+
+    /// Blocks. Leaves out a file system that reports no size.
+    private func measure() -> [DiskDocument] {
+        var seen: Set<[UInt64]> = []
+        return directories.compactMap { name, path -> DiskDocument? in
+            var (file, system) = (stat(), statvfs())
+            guard unsafe stat(path, &file) == 0, unsafe statvfs(path, &system) == 0, system.f_blocks > 0 else { return nil }
+            // With project quotas, directories of one device have sizes of their own.
+            guard seen.insert([UInt64(file.st_dev), UInt64(system.f_blocks)]).inserted else { return nil }
+            func bytes(_ blocks: UInt) -> UInt64 { UInt64(clamping: UInt128(blocks) * UInt128(system.f_frsize)) }
+            return DiskDocument(
+                name: name, freeBytes: bytes(system.f_bavail), totalBytes: bytes(system.f_blocks), reservedBytes: reservedBytes)
+        }
+    }
+}

@@ -1,0 +1,108 @@
+import AdminDocuments
+
+/// The checks of the cluster as a whole.
+extension Examination {
+    /// The leader knows most, and the node that was asked may be the one that is behind.
+    private var view: ClusterStatusDocument {
+        reports.map(\.status).first { $0.leaderId == $0.nodeId && $0.term >= status.term && $0.clusterId == status.clusterId }
+            ?? status
+    }
+
+    var lacksLeader: Bool { status.singleNode != true && view.leaderId == nil }
+
+    mutating func checkQuorum() {
+        if lacksLeader {
+            add(
+                .failure, .health, "No leader is known. Start a majority of the voters, and check that they reach each other.",
+                see: "lose-the-quorum.md")
+        }
+        if view.rivalClusters != nil {
+            add(
+                .failure, .health, "A rival cluster accepts writes too. Keep one, and stop the nodes of the other.",
+                see: "sites.md#if-both-sites-were-promoted")
+        }
+        if let count = view.bodies.lost, count > 0 {
+            add(
+                .failure, .health, "Large bodies lost in a promotion: \(count). Run `rustfs-admin site lost`.",
+                see: "lost-bodies.md")
+        }
+    }
+
+    mutating func checkMembers() {
+        let unexamined = unexamined
+        for node in view.nodes {
+            // The quorum does not depend on learners.
+            let severity: Finding.Severity =
+                node.role == "learner" && !node.isAlive || node.status == "lagging" ? .warning : .failure
+            // A node's own report says more about these.
+            let covered = unexamined.contains(node.id) ? [] : ["disk_full", "master_key_missing", "stopped", "store_damaged"]
+            for problem in node.problems ?? [] where !covered.contains(problem.code) {
+                if problem.code == "no_leader", lacksLeader { continue }
+                let checks: [String: Finding.Check] = ["disk_full": .space, "clock_off": .clocks, "master_key_missing": .keys]
+                let isAboutContact = ["silent", "behind"].contains(problem.code)
+                add(
+                    isAboutContact ? severity : .failure, checks[problem.code] ?? .health, on: node.id, problem.message,
+                    see: "monitor.md#a-member-is-not-healthy")
+            }
+            // Early releases name no problems.
+            if node.problems == nil, node.status != "healthy" {
+                add(severity, .health, on: node.id, "Its status is \(node.status). Check its log.", see: "lose-a-node.md")
+            }
+            if let error = node.connectionError, !node.isAlive {
+                add(.note, .health, on: node.id, "There is no connection to \(error)", see: "lose-a-node.md")
+            }
+            if node.slow == true {
+                add(
+                    .warning, .health, on: node.id, "It is marked as slow. Check its disk and processor.",
+                    see: "balance.md#slow-leaders")
+            }
+            if node.draining == true {
+                add(
+                    .note, .health, on: node.id, "It is draining. End that with `rustfs-admin metadata drain --undo`.",
+                    see: "balance.md#draining")
+            }
+            for lack in node.lacks ?? [] where ["leader_key", "object_key"].contains(lack.code) {
+                add(.failure, .keys, "\(lack.message) Give it the keys of the other nodes.", see: "takeover.md")
+            }
+        }
+        for id in unexamined where view.node(id)?.isAlive != false {
+            let remedy =
+                reports.isEmpty
+                ? "Ask a node that runs this release." : "Upgrade it if it runs an older release, or else ask it directly."
+            add(
+                .warning, .health, on: id, "It sent no report, so only its status was checked. \(remedy)",
+                see: "doctor.md#nodes-that-send-no-report")
+        }
+    }
+
+    mutating func checkRedundancy() {
+        guard view.leaderId != nil else { return }
+        if view.nodes.count(where: \.isVoter) < 3 {
+            add(
+                .warning, .health, "With fewer than three voters, one failure stops the cluster. Add nodes.",
+                see: "change-size.md")
+        }
+        for site in view.sites ?? [] where site.canTakeOver == false {
+            add(.warning, .health, "Site \(site.name) cannot take over. Run `rustfs-admin site status`.", see: "takeover.md")
+        }
+        if view.autopilot?.planMet == false {
+            add(.warning, .health, "The voters differ from the plan. Run `rustfs-admin autopilot status`.", see: "autopilot.md")
+        }
+    }
+
+    mutating func checkBackup() {
+        let page = "backup.md#schedule-backups"
+        if let backup = view.lastBackup {
+            guard backup.isOverdue else { return }
+            add(
+                .failure, .backup,
+                "The last good backup is \(backup.ageSeconds / 3600) hours old. Check the job that makes backups.", see: page)
+        } else if reports.isEmpty || view.lifecycle == nil || view.version < 14 {
+            add(
+                .warning, .backup,
+                "The last backup is unknown: that needs cluster version 14 and a readable state. Check it yourself.", see: page)
+        } else {
+            add(.warning, .backup, "No good backup has been recorded. Schedule backups.", see: page)
+        }
+    }
+}
