@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from support.admin import ask
+from support.certificates import Certificate, Mount
 from support.cluster import ROOT, Cluster, free_ports, wait_until
 from support.outside import place, stores_section
 from support.rpc import Store
@@ -21,7 +22,9 @@ BUCKET = "watched"
 @pytest.fixture(scope="module")
 def cluster(workspace, make_outside):
     webhook = "notifications:\n  webhooks:\n    - {name: nobody, url: 'http://127.0.0.1:9/'}\n"
-    instance = Cluster(workspace / "monitored", extra=webhook + stores_section(make_outside())).start()
+    authority = Certificate(workspace, "authority")
+    security = {"tls": Mount(workspace / "tls", authority.issue(), authority).section("ca_file")}
+    instance = Cluster(workspace / "monitored", security=security, extra=webhook + stores_section(make_outside())).start()
     client = instance.nodes[0].client()
     assert client.request("PUT", f"/{BUCKET}").status == 200
     assert ask(instance.wait_for_leader(), "POST", "/quotas", {"bucket": BUCKET, "max_bytes": 1 << 30, "max_objects": 1000})[0] == 200

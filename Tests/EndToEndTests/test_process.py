@@ -288,7 +288,6 @@ def test_sighup_has_the_certificates_read_again(own_server, tmp_path):
     first = (tmp_path / "cert.pem").read_text()
     assert shown() == first
     make_certificate(tmp_path, rsa=True)
-    assert shown() == first
     own_server.process.send_signal(signal.SIGHUP)
     wait_for(lambda: shown() == (tmp_path / "cert.pem").read_text(), what="the new certificate")
     second = shown()

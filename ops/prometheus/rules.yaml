@@ -525,6 +525,35 @@ groups:
             Its disk or processor was much slower than those of the other voters.
             See docs/operations/balance.md#slow-leaders
 
+      - alert: MetadataCertificateExpiring
+        expr: rustfs_metadata_certificate_expiring{job="rustfs-metadata"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of node {{ $labels.instance }} is due for renewal"
+          description: Check the job that renews it. See docs/operations/certificates.md#expiry
+
+      - alert: MetadataCertificateExpiryImminent
+        expr: >-
+          rustfs_metadata_certificate_expiry_timestamp_seconds{job="rustfs-metadata"} - time() < 86400
+          and rustfs_metadata_certificate_expiring{job="rustfs-metadata"} == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires within a day, or has expired"
+          description: New connections fail once it has expired. See docs/operations/certificates.md#expiry
+
+      - alert: MetadataCertificateReloadFailing
+        expr: rustfs_metadata_certificate_reload_failing{job="rustfs-metadata"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot load its new {{ $labels.certificate }} certificate"
+          description: Fix the files before the node restarts. See docs/operations/certificates.md#refused-files
+
       - alert: MetadataWorkerStuck
         expr: rustfs_metadata_worker_stuck{job="rustfs-metadata"} == 1
         for: 5m
