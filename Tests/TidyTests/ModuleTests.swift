@@ -10,6 +10,7 @@ struct ModuleTests {
     static let cores: [String: Set<String>] = [
         "AccessPolicy": [],
         "BodyCore": ["BodyIdentity"],
+        "Doctor": ["AdminDocuments"],
         // `PolicyCache` has a lock.
         "IAM": ["Synchronization"],
         "Maintenance": ["BodyIdentity", "Checksum", "KeyValueStore"],

@@ -42,7 +42,7 @@ groups:
       - alert: MetadataNodeUnhealthy
         expr: >-
           max by (job, node, problem)
-          (rustfs_metadata_node_problem{job="rustfs-metadata", problem!~"silent|behind|stopped|no_leader|master_key_missing"}) == 1
+          (rustfs_metadata_node_problem{job="rustfs-metadata", problem!~"silent|behind|stopped|no_leader|master_key_missing|disk_full"}) == 1
         for: 1m
         labels:
           severity: critical
@@ -51,6 +51,71 @@ groups:
           description: >-
             Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
             See docs/operations/monitor.md#a-member-is-not-healthy
+
+      - alert: MetadataDiskFull
+        expr: >-
+          rustfs_metadata_disk_full{job="rustfs-metadata"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} is full"
+          description: >-
+            Some or all writes fail. Delete objects, or add space.
+            See docs/operations/full-disk.md
+
+      - alert: MetadataDiskLow
+        expr: >-
+          rustfs_metadata_disk_low{job="rustfs-metadata"} == 1
+          unless min_over_time(rustfs_metadata_disk_full{job="rustfs-metadata"}[1m]) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} is almost full"
+          description: >-
+            Delete objects, or add space, before writes fail.
+            See docs/operations/full-disk.md
+
+      - alert: MetadataDiskFilling
+        expr: >-
+          predict_linear(rustfs_metadata_disk_free_bytes{job="rustfs-metadata"}[6h], 86400) < rustfs_metadata_disk_required_bytes{job="rustfs-metadata"}
+          and rustfs_metadata_disk_free_bytes{job="rustfs-metadata"} < 0.4 * rustfs_metadata_disk_size_bytes{job="rustfs-metadata"}
+          unless rustfs_metadata_disk_low{job="rustfs-metadata"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} will be full within a day"
+          description: >-
+            That is the trend of the last six hours. Find out what is growing, or add space.
+            See docs/operations/full-disk.md
+
+      - alert: MetadataServerErrors
+        expr: >-
+          (sum by (job, instance) (increase(rustfs_metadata_s3_requests_total{job="rustfs-metadata", code=~"5..", code!="501"}[5m])) >= 5)
+          / sum by (job, instance) (increase(rustfs_metadata_s3_requests_total{job="rustfs-metadata"}[5m])) > 0.01
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the S3 requests on {{ $labels.instance }} fail"
+          description: >-
+            The node's log has the causes.
+            See docs/operations/monitor.md#requests-fail
+
+      - alert: MetadataGRPCErrors
+        expr: >-
+          (sum by (job, instance) (increase(rustfs_metadata_grpc_calls_total{job="rustfs-metadata", status=~"unknown|internal|unavailable|dataLoss"}[5m])) >= 5)
+          / sum by (job, instance) (increase(rustfs_metadata_grpc_calls_total{job="rustfs-metadata"}[5m])) > 0.01
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the gRPC calls on {{ $labels.instance }} fail"
+          description: >-
+            The node's log has the causes.
+            See docs/operations/monitor.md#requests-fail
 
       - alert: MetadataMasterKeyMissing
         expr: rustfs_metadata_master_key_missing{job="rustfs-metadata"} == 1
