@@ -4,6 +4,7 @@ import datetime
 import json
 import os
 import pathlib
+import re
 import shutil
 import time
 import urllib.parse
@@ -452,6 +453,8 @@ def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path)
     console.sees("Restored:")
     console.inspect("snapshots")
     assert contents(s3, bucket) == {}
+    console.follow("Overview")
+    console.sees(re.compile(r"Last good backup: \d+ minutes? ago"))
 
 
 def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, tmp_path):

@@ -32,14 +32,14 @@ def machine(tmp_path):
 
 
 def test_compose_makes_a_cluster_that_outlives_a_node_and_its_containers(machine, tmp_path):
-    for name in "compose.yaml", "compose-node.yaml":
+    for name in "compose.yaml", "compose-node.yaml", "compose-backup.yaml":
         shutil.copy(PACKAGES / name, tmp_path)
 
     def healthy(node):
         return machine.succeeds("podman", "healthcheck", "run", f"test_node{node}_1")
 
-    def up():
-        machine("podman-compose", "-p", "test", "up", "-d")
+    def up(*files):
+        machine("podman-compose", "-p", "test", *files, "up", "-d")
         wait_until(lambda: all(map(healthy, (1, 2, 3))))
 
     up()
@@ -51,8 +51,11 @@ def test_compose_makes_a_cluster_that_outlives_a_node_and_its_containers(machine
     machine("podman", "stop", "test_node2_1")
     wait_until(lambda: not healthy(3))
     machine("podman-compose", "-p", "test", "down")
-    up()
+    (tmp_path / "backup.env").write_text("RUSTFS_BACKUP_TO=/data/\n")
+    up("-f", "compose.yaml", "-f", "compose-backup.yaml")
     assert machine.s3("first/hour") == "kept"
+    wait_until(lambda: "last_backup" in machine("curl", "-s", "--noproxy", "*", "http://127.0.0.1:9100/metadata/status"))
+    machine("podman", "exec", "test_backup_1", "sh", "-c", "rustfs-admin metadata snapshot inspect --path /data/*.snap")
 
 
 def test_pods_as_the_stateful_set_has_them_move_and_get_over_a_lost_volume(machine, tmp_path):

@@ -48,7 +48,7 @@ def test_all_files_have_the_version_of_the_program(deb):
     assert host("dpkg-deb", "--field", DEB, "Version") == VERSION.replace("-", "~")
     (name,) = json.loads(host("tar", "-xOf", IMAGE, "manifest.json"))[0]["RepoTags"]
     assert name.endswith(":" + VERSION)
-    for file in "compose.yaml", "kubernetes.yaml":
+    for file in "compose.yaml", "compose-backup.yaml", "kubernetes.yaml", "kubernetes-backup.yaml":
         assert f"image: {name}\n" in (PACKAGES / file).read_text()
 
 

@@ -10,6 +10,9 @@ from machines import DEB, PUBLIC_KEYS, Machine, host, wait_until
 
 NAME = "rustfs-metadata"
 ETC = "/etc/rustfs-metadata"
+DATA = "/var/lib/rustfs-metadata"
+BACKUPS = "/var/backups/rustfs-metadata"
+TIMER = "rustfs-backup.timer"
 READY = "http://127.0.0.1:9100/health/ready"
 
 
@@ -67,6 +70,20 @@ def test_install_upgrade_remove_and_purge(debian):
     debian("systemctl", "reload", NAME)
     assert debian.answers(READY) and unit("MainPID") == before
 
+    # The timer is off at first, and its service works inside the sandbox.
+    assert not debian.succeeds("systemctl", "is-enabled", TIMER)
+    debian("sh", "-c", f"umask 077; echo RUSTFS_BACKUP_TO={BACKUPS}/ >{ETC}/backup.env")
+    debian("systemctl", "start", "rustfs-backup")
+    backup = debian("find", BACKUPS, "-name", "*.snap", "-user", "rustfs")
+    debian("systemctl", "enable", "--now", TIMER)
+    assert "last_backup" in debian("rustfs-admin", "metadata", "status", "--output", "json")
+    debian("systemctl", "stop", NAME)
+    debian("find", DATA, "-mindepth", "1", "-delete")
+    debian("runuser", "-u", "rustfs", "--", NAME, "restore", "--from", backup, "--config", f"{ETC}/server.yaml", "--data-dir", DATA)
+    debian("systemctl", "start", NAME)
+    assert debian.s3("first/hour", keys=keys_when_ready()) == "kept"
+    before = unit("MainPID")
+
     # An upgrade restarts the node, and keeps the rest.
     debian("sed", "-i", "1i # mine", f"{ETC}/server.yaml")
     apt("install", "/next.deb")
@@ -79,6 +96,7 @@ def test_install_upgrade_remove_and_purge(debian):
     assert not debian.succeeds("pgrep", "-u", "rustfs")
     apt("install", "/next.deb")
     assert keys_when_ready() == keys
+    debian("systemctl", "is-active", TIMER)
 
     # What the operator has turned off stays off.
     for command, state in ("stop", "enabled"), ("disable", "disabled"):
@@ -86,9 +104,11 @@ def test_install_upgrade_remove_and_purge(debian):
         apt("install", "--reinstall", "/next.deb")
         assert (unit("ActiveState"), unit("UnitFileState")) == ("inactive", state)
 
-    # A purge leaves the objects and nothing else, and new keys own them.
+    # A purge leaves only the objects and the backups, and new keys own them.
     debian("systemctl", "enable", "--now", NAME)
+    debian("rm", f"{ETC}/backup.env")
     assert "are kept" in apt("purge", NAME)
+    debian("test", "-s", backup)
     assert not debian.succeeds("pgrep", "-u", "rustfs")
     assert debian("find", "/etc", "/usr", "/var/lib", "-name", "*rustfs*", "-prune") == "/var/lib/rustfs-metadata"
     apt("install", "/first.deb")

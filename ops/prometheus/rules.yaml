@@ -300,6 +300,17 @@ groups:
             Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
             See docs/operations/quotas.md#a-quota-is-nearly-full
 
+      - alert: MetadataBackupOverdue
+        expr: min by (job) (rustfs_metadata_backup_age_seconds{job="rustfs-metadata"}) > 36 * 3600
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: There is no good backup from the last 36 hours
+          description: >-
+            Check the log of the backup job, or schedule one.
+            See docs/operations/backup.md#the-last-good-backup
+
       - alert: MetadataAccountNearLimit
         expr: >-
           max by (job, account, resource) (
