@@ -25,6 +25,8 @@ package final class BackupExporter: Sendable {
         var sink: BackupSink? { if case .stream(let sink) = self { sink } else { nil } }
     }
 
+    package typealias Recorder = @Sendable (BackupFile) async throws -> Void
+
     private struct State {
         var progress: BackupProgress?
         var task: Task<Result<BackupFile, BackupError>, Never>?
@@ -61,10 +63,11 @@ package final class BackupExporter: Sendable {
     /// Begins to make a backup, if the path will do.
     ///
     /// - Parameter sink: takes the backup in place of a file.
+    /// - Parameter record: is called with a complete backup before `progress` says so. Its failure is only logged.
     /// - Throws: `.badPath`, `.exists`, `.busy`, `.fileSystem`, `.stopped`.
     @discardableResult
     package func start(
-        _ request: BackupRequest, sink: BackupSink? = nil
+        _ request: BackupRequest, sink: BackupSink? = nil, record: Recorder? = nil
     ) async throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
         let fileSystem = source.fileSystem
         let threads = NIOThreadPool(numberOfThreads: 1)
@@ -79,7 +82,7 @@ package final class BackupExporter: Sendable {
             var implied = request
             if request.base?.isSelfContained == true { implied.isSelfContained = true }
             if implied.isSelfContained || request.base != nil { implied.withData = true }
-            return try begin(implied, to: destination, threads)
+            return try begin(implied, to: destination, threads, record)
         } catch {
             try? await threads.shutdownGracefully()
             throw error
@@ -97,14 +100,14 @@ package final class BackupExporter: Sendable {
     }
 
     private func begin(
-        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
+        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool, _ record: Recorder?
     ) throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
         try state.withLock { state throws(BackupError) in
             if state.isClosed { throw .stopped }
             if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.request.path) }
             state.progress = BackupProgress(request, isStreamed: destination.sink != nil)
             let task = Task { [self] in
-                let result = await run(request, to: destination, threads)
+                let result = await run(request, to: destination, threads, record)
                 try? await threads.shutdownGracefully()
                 return result
             }
@@ -140,7 +143,7 @@ package final class BackupExporter: Sendable {
     // MARK: One export
 
     private func run(
-        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
+        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool, _ record: Recorder?
     ) async -> Result<BackupFile, BackupError> {
         logger.info(
             "Writing a snapshot file", metadata: ["path": "\(request.path)", "with_data": "\(request.withData)"])
@@ -148,6 +151,11 @@ package final class BackupExporter: Sendable {
         do throws(BackupError) {
             result = .success(try await export(request, to: destination, threads))
         } catch { result = .failure(error) }
+        if case .success(let file) = result, let record {
+            do { try await record(file) } catch {
+                logger.warning("The snapshot was not recorded as the last good backup", metadata: ["error": "\(error)"])
+            }
+        }
         report(result, request)
         return result
     }

@@ -37,9 +37,14 @@ struct SnapshotRequests: SnapshotAdministration {
         try await node.administering { () async throws(AdministrationError) in
             try await node.administrator.awaitStateForBackup(mayLag: request.consistency == .eventual)
         }
+        // A download counts only when its client confirms it.
+        let counts = sink == nil && request.consistency != .eventual
+        let record: BackupExporter.Recorder = { [administrator = node.administrator] file in
+            if counts, let good = LastBackup(file) { try await administrator.noteBackup(good) }
+        }
         do throws(BackupError) {
             if !base.isEmpty { backup.base = try BackupBase(decoding: base) }
-            return try await node.exporter.start(backup, sink: sink)
+            return try await node.exporter.start(backup, sink: sink, record: record)
         } catch { throw AdminError(error) }
     }
 
