@@ -1,5 +1,5 @@
 import Addresses
-package import ArgumentParser
+import ArgumentParser
 import Foundation
 import S3Requests
 
