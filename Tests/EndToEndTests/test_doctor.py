@@ -6,6 +6,7 @@ import shutil
 import signal
 
 import pytest
+import requests
 
 from support.admin import ask, rustfs_admin
 from support.cluster import ROOT, wait_until
@@ -131,4 +132,4 @@ def test_a_full_cluster_is_not_healthy_but_serves_reads_and_deletions(own_cluste
     assert {number for each in findings(node) if "kv_path is full" in each["message"] for number in each["nodes"]} == {1, 2, 3}
     wait_for(node, "warning", "health", [1], "5 of 8 S3 requests")
     # The nodes have to be stopped one by one to get larger disks.
-    assert client.request("GET", "/minio/health/cluster", query="maintenance=true").status == 200
+    assert requests.get(f"{node.s3_url}/minio/health/cluster?maintenance=true", timeout=30).status_code == 200
