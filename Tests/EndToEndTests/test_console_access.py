@@ -106,6 +106,21 @@ def test_a_preview_needs_the_rights_to_save_the_rule_and_to_list(server, s3, buc
         assert preview(keys, asked).status_code == 400
 
 
+def test_a_long_list_with_a_long_name_costs_a_preview_little_memory(own_server):
+    server = own_server.start()
+    make_client(server).create_bucket(Bucket="previewed")
+    ask = session(server)
+
+    def peak_kibibytes():
+        with open(f"/proc/{server.process.pid}/status") as status:
+            return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
+
+    before = peak_kibibytes()
+    rules = json.dumps({"s" * 32_000: [0] * 16_000}, separators=(",", ":"))
+    assert "The rules are invalid" in ask("lifecycle/preview", "POST", json={"bucket": "previewed", "rules": rules}).text
+    assert peak_kibibytes() - before < 150 << 10
+
+
 def test_a_bucket_is_public_unless_a_block_overrides_its_grant(server, s3, bucket):
     ask = session(server)
 

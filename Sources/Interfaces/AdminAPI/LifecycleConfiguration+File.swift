@@ -61,7 +61,9 @@ extension XMLElement {
         case .object(let fields):
             for (key, value) in fields {
                 if case .array(let items) = value, key.hasSuffix("s") {
-                    children += items.map { XMLElement(String(key.dropLast()), $0) }
+                    // The items share one string, because the name and the list can both be long.
+                    let singular = String(key.dropLast())
+                    children += items.map { XMLElement(singular, $0) }
                 } else {
                     children.append(XMLElement(key, value))
                 }
