@@ -77,6 +77,16 @@ struct ExaminationTests {
         #expect(found == ["failure health [3]", "warning health [1, 2]", "warning backup []"])
     }
 
+    @Test("A missing report is blamed on an older release only if a member can run one")
+    func missingReport() throws {
+        var reports = Array(try cluster().dropLast())
+        let current = Examination(status: reports[0].status, reports: reports, period: 99_000...101_000).findings
+        #expect(current.first?.message.contains("peer certificates") == true)
+        reports[0].status.version = 13
+        let mixed = Examination(status: reports[0].status, reports: reports, period: 99_000...101_000).findings
+        #expect(mixed.first?.message.contains("Upgrade it") == true)
+    }
+
     private static let disks: [(String, UInt64, UInt64, String)] = [
         ("kv_path", 511, 2000, "failure space [1]"), ("kv_path", 512, 2000, "warning space [1]"), ("kv_path", 1024, 2000, ""),
         ("mx_path", 511, 2000, ""), ("mx_path", 63, 2000, "failure space [1]"), ("mx_path", 9000, 100_000, "warning space [1]"),

@@ -67,8 +67,14 @@ extension Examination {
         }
         for id in unexamined where view.node(id)?.isAlive != false {
             let remedy =
-                reports.isEmpty
-                ? "Ask a node that runs this release." : "Upgrade it if it runs an older release, or else ask it directly."
+                if reports.isEmpty {
+                    "Ask a node that runs this release."
+                } else if view.version < 14 {
+                    "Upgrade it if it runs an older release, or else ask it directly."
+                } else {
+                    // A report needs a new connection, while the member's health rests on those that are open.
+                    "New connections to it may be failing. Check its log, firewalls and peer certificates before any restart."
+                }
             add(
                 .warning, .health, on: id, "It sent no report, so only its status was checked. \(remedy)",
                 see: "doctor.md#nodes-that-send-no-report")
