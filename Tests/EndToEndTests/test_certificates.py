@@ -17,6 +17,8 @@ from support.cluster import free_ports, wait_until
 from support.console import Console, chromium
 from support.server import write_configuration
 
+KEYS = ("operator", "a-secret-key-that-is-not-public")
+
 
 def by_name(status):
     return {each["name"]: each for each in status["certificates"]}
@@ -34,6 +36,7 @@ class Secured:
             directory / "server.yaml",
             f"tls: {self.s3.section()}\nadmin: {{tls: {self.admin.section('client_ca_file')}}}\n"
             f"console: {{address: '127.0.0.1:{free_ports(1)[0]}'}}\n")
+        server.environment = {"RUSTFS_ACCESS_KEY": KEYS[0], "RUSTFS_SECRET_KEY": KEYS[1]}
         server.start()
         urls = (server.s3_url, f"//{server.grpc_address}", server.admin_url, server.console_url)
         self.ports = [urllib.parse.urlsplit(url).port for url in urls]
@@ -116,11 +119,13 @@ def test_unusable_files_are_reported_and_change_nothing(node):
         (future.chain, future.key, "is not valid until"),
         (new.chain, None, "No such file"),
     ):
-        node.s3.certificate.write_text(chain)
+        # No usable pair may arise between two rows.
+        node.s3.certificate.write_text("")
         if key is None:
             node.s3.key.resolve().unlink()
         else:
             node.s3.key.write_text(key)
+        node.s3.certificate.write_text(chain)
         s3, admin = node.hang_up()
         assert "keeping the old ones" in s3 and reason in s3 and "already in use" in admin
         error = node.loaded()["s3"]["reload_error"]
@@ -180,7 +185,7 @@ def test_operators_see_when_the_loaded_certificates_expire(node, tmp_path):
         assert text in status.out, status
     with chromium() as browser:
         console = Console(browser)
-        console.sign_in(node.server)
+        console.sign_in(node.server, KEYS)
         for text in (node.first.serial, "expires soon", "has expired", "does not match"):
             console.sees(text)
         console.inspect("certificates")
