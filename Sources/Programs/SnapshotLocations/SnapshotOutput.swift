@@ -48,7 +48,9 @@ private struct FileOutput: SnapshotOutput {
         let fileSystem = POSIXFileSystem()
         let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
         if try fileSystem.exists(path) { throw BackupError.exists(path: path) }
-        guard try fileSystem.exists(directory) else { throw TransferError(.usage, "There is no directory \(directory).") }
+        guard (try? fileSystem.status(directory).isDirectory) == true else {
+            throw TransferError(.usage, "There is no directory \(directory).")
+        }
         self.directory = directory
         writer = try BackupWriter(path, in: directory, fileSystem: fileSystem)
     }
