@@ -99,7 +99,8 @@ package struct S3File: Sendable {
                     throw S3Failure("\(error)", kind: .unreachable)
                 }
                 if !(400..<500).contains(status) { mayExist = true }
-                if mayExist, (try? await head())?.first(name: Self.markHeader) == upload.mark { return }
+                // Even after a refusal, which a gateway gets if it repeats a completion that has succeeded.
+                if (try? await head())?.first(name: Self.markHeader) == upload.mark { return }
                 if status == 412 { throw Self.exists }
                 throw error
             }

@@ -25,7 +25,7 @@ WRONG_LISTINGS = ("empty", "short", "stale")
 
 class Fault:
     def __init__(self, kind, method, part, times, after, content, omit):
-        assert kind in ("down", "slow", "lost", "cut", "unkept", *REFUSALS, *WRONG_LISTINGS), f"there is no fault named {kind}"
+        assert kind in ("down", "slow", "lost", "cut", "unkept", "twice", *REFUSALS, *WRONG_LISTINGS), f"there is no fault named {kind}"
         self.kind, self.part, self.times, self.after, self.content = kind, part, times, after, content
         self.method = method or ("PUT" if kind == "full" else None)
         self.omit, self.first_listings = omit, {}
@@ -90,6 +90,7 @@ class StoreProxy(http.server.ThreadingHTTPServer):
         lost   forwards the request, and resets the connection instead of answering
         cut    closes the connection halfway through the answer's body; for an upload, it is the same as down
         unkept acknowledges an upload with a wrong ETag, and the store sees nothing
+        twice  forwards the completion of an upload, and answers as a store that refuses to repeat it
         empty  answers a listing with 200 and no keys
         short  leaves out of a listing the keys that contain `omit`, or else ends it halfway
         stale  answers each listing as it did the first time in this block
@@ -163,6 +164,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             body = reply.read()
         if kind == "lost" or (kind == "cut" and not body):
             return self.reset()
+        if kind == "twice":
+            return self.answer(404, [("Content-Type", "application/xml")], b"<Error><Code>NoSuchUpload</Code></Error>")
         if kind in WRONG_LISTINGS and reply.status == 200:
             return self.answer(200, [("Content-Type", "application/xml")], fault.spoil(self.path, body))
         return self.answer(reply.status, reply.getheaders(), body, is_cut=kind == "cut")
