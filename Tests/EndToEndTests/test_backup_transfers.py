@@ -128,6 +128,15 @@ def test_a_piped_snapshot_counts_once_confirmed_and_restores_only_if_whole(site)
     site.expect(site.node)
 
 
+def test_a_base_from_a_pipe_must_be_whole(site):
+    whole = site.run("create", "--to", "-", "--self-contained", "--rate-mib", 1000)
+    command = ("create", "--to", site.url("on-a-pipe.snap"), "--base", "-")
+    with site.leaving_nothing():
+        site.run(*command, feed=whole[:100_000], code=1, says="truncated")
+        site.run(*command, feed=whole[:-1000] + bytes(1000), code=1, says="damaged")
+    assert json.loads(site.run(*command, "--output", "json", feed=whole))["id"] == site.last_backup()
+
+
 def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_cluster):
     proxy = site.target.proxy
     with proxy.fault("down", "PUT", times=2), proxy.fault("lost", "POST", "uploadId", times=1) as lost:
@@ -165,6 +174,12 @@ def test_an_interrupted_completion_keeps_its_claim(site):
         process.terminate()
         end(process, 2, "drop-claim")
     assert site.export()["claim"] in site.traces()[0]
+
+
+def test_a_completion_that_a_gateway_repeats_keeps_its_claim(site):
+    with site.target.proxy.fault("twice", "POST", "uploadId") as repeated:
+        made = site.create(site.url("repeated.snap"), "--without-data")
+    assert repeated.hits == 1 and made["claim"] in site.traces()[0]
 
 
 def test_a_key_that_appears_meanwhile_is_not_replaced(site):

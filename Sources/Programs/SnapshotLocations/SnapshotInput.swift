@@ -17,6 +17,7 @@ package struct SnapshotInput: Sendable {
     package let opened: OpenedBackup
     private let beginning: [UInt8]
     private let feed: BackupFeed
+    private let hasKnownLength: Bool
 
     /// - Throws: `TransferError`, `BackupError`.
     package init(_ location: SnapshotLocation, s3: S3Options, meter: TransferMeter? = nil) async throws {
@@ -42,6 +43,7 @@ package struct SnapshotInput: Sendable {
         meter?.expect(expected)
         (self.name, self.opened) = (name, opened)
         self.feed = feed
+        hasKnownLength = byteCount != nil
         beginning = kept.bytes.withLock { $0.take() } ?? []
     }
 
@@ -55,6 +57,15 @@ package struct SnapshotInput: Sendable {
         if let base { full = try await SnapshotInput(SnapshotLocation(base), s3: s3, meter: meter) }
         try file.opened.requirePair(with: full?.opened)
         return (file, full)
+    }
+
+    /// For a differential snapshot, which is useless if its base broke off. A pipe shows that only at its end.
+    package func readAsBase() async throws -> BackupBase {
+        let base = try BackupBase(of: opened)
+        if hasKnownLength { return base }
+        var check = BackupStreamCheck(name: name)
+        try await copy { try check.update($0) }
+        return base
     }
 
     /// Passes on the last bytes only if the input has exactly the length that its header gives.

@@ -90,7 +90,7 @@ struct CreateSnapshot: AdminCommand {
     private func download(_ target: String, from client: AdminClient) async throws {
         let location = try SnapshotLocation(target).naming(atSeconds: Date().timeIntervalSince1970, isDifferential: base != nil)
         var known: [UInt8]?
-        if let base { known = try await BackupBase(of: SnapshotInput(SnapshotLocation(base), s3: s3).opened).encode() }
+        if let base { known = try await SnapshotInput(SnapshotLocation(base), s3: s3).readAsBase().encode() }
         var query = "with_data=\(hasData)&self_contained=\(selfContained)&skip_lost=\(skipLost)"
         query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
         if let rateMib { query += "&rate_mib=\(rateMib)" }
