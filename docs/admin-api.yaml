@@ -1422,6 +1422,7 @@ components:
             - InternalError
             - InvalidArgument
             - InvalidBucketState
+            - InvalidFile
             - InvalidJoinToken
             - InvalidRequest
             - LosesQuorum
