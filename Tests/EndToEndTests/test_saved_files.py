@@ -135,7 +135,8 @@ def test_every_option_takes_the_same_durations(server, admin, s3, bucket, tmp_pa
     admin("user", "create", "timed", "--timeout", "1m30s")
     for text, seconds in ("1h30m", 5400), ("+12h", 43200), ("100000d", 8_640_000_000):
         before = int(time.time())
-        key = json.loads(admin("key", "create", "--user", "timed", "--expires", text, "--output", "json"))["AccessKey"]
+        admin("key", "create", "--user", "timed", "--expires", text)
+        [key] = json.loads(admin("key", "list", "--user", "timed", "--output", "json"))["AccessKeyMetadata"]
         assert before <= datetime.datetime.fromisoformat(key["ExpirationDate"]).timestamp() - seconds <= time.time() + 1
         iam.delete_access_key(UserName="timed", AccessKeyId=key["AccessKeyId"])
     trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": iam.get_user(UserName="timed")["User"]["Arn"]}}
