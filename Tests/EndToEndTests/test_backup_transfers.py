@@ -140,7 +140,7 @@ def test_a_base_from_a_pipe_must_be_whole(site):
 def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_cluster):
     proxy = site.target.proxy
     with proxy.fault("down", "PUT", times=2), proxy.fault("lost", "POST", "uploadId", times=1) as lost:
-        full = site.create(site.url("a b+ü/"), "--self-contained", "--s3-part-mib", 17)
+        full = site.create(site.url("a b+ü/"), "--self-contained", "--s3-part-mib", 9)
     site.write("/far/later")
     small = site.create(site.url("small.snap"), "--base", full["path"])
     assert lost.hits == 1 and small["bytes_total"] < 2 << 20 and "claim" not in small and site.last_backup() == small["id"]
@@ -159,6 +159,15 @@ def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_
     site.run("restore", *pair, "--yes")
     site.expect(site.node)
     site.write("/far/claimed")
+
+
+def test_small_parts_need_no_temporary_directory(site, tmp_path):
+    arguments, nowhere = ["create", "--to", site.url("parts.snap"), "--rate-mib", 1000], str(tmp_path / "none")
+    with site.leaving_nothing():
+        site.run(*arguments, "--s3-part-mib", 9, code=1, says="TMPDIR", TMPDIR=nowhere)
+    site.run(*arguments, TMPDIR=nowhere)
+    (tmp_path / "parts.snap").write_bytes(site.target.get("parts.snap"))
+    assert backups.inspect(tmp_path / "parts.snap")["id"] == site.last_backup()
 
 
 @pytest.mark.parametrize("method", ["PUT", "POST"])

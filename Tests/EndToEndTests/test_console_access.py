@@ -52,6 +52,8 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
         assert [reply.status_code for reply in replies] == statuses, keys
         assert ask("tenants").status_code == ask("workers").status_code == statuses[1], keys
         assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
+        for route in ("snapshots/download", "restores/upload"):
+            assert ask(f"admin?/metadata/{route}", "POST", json={}).status_code == (403 if statuses[2] == 403 else 404), keys
 
 
 def test_an_administrator_cannot_keep_a_request_open_past_a_revocation(own_server):

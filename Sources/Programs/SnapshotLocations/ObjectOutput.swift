@@ -7,6 +7,8 @@ struct ObjectOutput: SnapshotOutput {
     private let upload: S3File.Upload
     private var partByteCount: Int
     private var filling: UploadPart?
+    /// The two parts take turns, because malloc keeps large freed blocks for each thread.
+    private var other: UploadPart?
     private var sending: Task<String, any Error>?
     private var tags: [String] = []
 
@@ -32,7 +34,7 @@ struct ObjectOutput: SnapshotOutput {
     }
 
     mutating func finish() async throws {
-        if let part = filling.take() { try await send(part) }
+        if let part = filling.take(), part.byteCount > 0 { try await send(part) }
         try await awaitPart()
         do { try await file.complete(upload, tags: tags) } catch { throw Self.failure(error, file, name) }
     }
@@ -47,6 +49,9 @@ struct ObjectOutput: SnapshotOutput {
 
     private mutating func send(_ part: UploadPart) async throws {
         try await awaitPart()
+        filling = other.take()
+        filling?.clear()
+        other = part
         let (number, md5, content) = (tags.count + 1, part.md5, part.content)
         sending = Task { [file, upload] in try await file.send(part: number, of: upload, md5: md5, content: content) }
     }

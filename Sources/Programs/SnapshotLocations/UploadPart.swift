@@ -7,7 +7,7 @@ import Synchronization
 /// A part of an upload, kept so that it can be sent again: in memory, or in a temporary file if it is large.
 package struct UploadPart {
     /// Two parts exist at a time, and the program must stay below 100 MiB.
-    private static let memoryByteCountMax = 16 << 20
+    private static let memoryByteCountMax = 8 << 20
     /// S3's limits.
     private static let countMax: UInt64 = 10_000
     private static let mebibytesMax: UInt64 = 5 << 10
@@ -38,7 +38,7 @@ package struct UploadPart {
             try POSIXFileSystem().unlink(path)
             return file
         } catch {
-            throw TransferError(.unwritable, "Parts above 16 MiB need a writable directory: set TMPDIR (\(error)).")
+            throw TransferError(.unwritable, "Parts above 8 MiB need a writable directory: set TMPDIR (\(error)).")
         }
     }
 
@@ -46,6 +46,12 @@ package struct UploadPart {
         if let file { try file.write(bytes, at: UInt64(byteCount)) } else { memory.writeBytes(bytes) }
         hash.update(data: bytes)
         byteCount += bytes.count
+    }
+
+    mutating func clear() {
+        memory.clear()
+        hash = Insecure.MD5()
+        byteCount = 0
     }
 
     var md5: [UInt8] { Array(hash.finalize()) }

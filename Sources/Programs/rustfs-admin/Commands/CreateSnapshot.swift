@@ -57,7 +57,7 @@ struct CreateSnapshot: AdminCommand {
 
     @Option(
         name: .customLong("s3-part-mib"),
-        help: ArgumentHelp("Minimum size of an upload's parts. Above 16, they are buffered in $TMPDIR.", valueName: "MiB"))
+        help: ArgumentHelp("Minimum size of an upload's parts. Above 8, they are buffered in $TMPDIR.", valueName: "MiB"))
     var partMib = 8
 
     private var hasData: Bool { withData || selfContained || to != nil && !withoutData }
