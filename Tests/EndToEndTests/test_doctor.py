@@ -7,7 +7,6 @@ import signal
 
 import pytest
 import requests
-
 from support.admin import ask, rustfs_admin
 from support.cluster import ROOT, wait_until
 from support.keyring import encryption_section
