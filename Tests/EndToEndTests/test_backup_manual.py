@@ -256,8 +256,7 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
 def test_restic_forgets_old_backups_but_never_for_a_broken_one(single):
     daily, restore = blocks("With restic")
     single.environment |= {"RESTIC_REPOSITORY": str(single.root / "restic"), "RESTIC_PASSWORD": "for this test"}
-    single.run("restic init")
-    single.run(daily)
+    single.run(f"restic init; {CREATE} --to - | restic backup --stdin --stdin-filename rustfs.snap --tag rustfs")
     first = recorded(single.node)["id"]
     put(make_client(single.node), "files", "newer")
     single.run(daily)
