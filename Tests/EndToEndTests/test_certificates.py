@@ -10,7 +10,6 @@ import urllib.parse
 import urllib.request
 
 import pytest
-
 from support.admin import ask, check, rustfs_admin
 from support.certificates import AUTHORITY, LOOPBACK, Certificate, Mount, relink
 from support.cluster import free_ports, wait_until
