@@ -100,8 +100,11 @@ package struct S3File: Sendable {
                 }
                 if !(400..<500).contains(status) { mayExist = true }
                 // Even after a refusal, which a gateway gets if it repeats a completion that has succeeded.
-                if (try? await head())?.first(name: Self.markHeader) == upload.mark { return }
-                if status == 412 { throw Self.exists }
+                let stored: HTTPHeaders? = try? await head()
+                if stored?.first(name: Self.markHeader) == upload.mark { return }
+                if status == 412, stored != nil { throw Self.exists }
+                // Keys that may only write cannot tell whose object it is, and after a 409 the first completion may still run.
+                if stored == nil, [404, 409, 412].contains(status) { mayExist = true }
                 throw error
             }
         }
