@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from support import backups
 from support.admin import ADMIN_BINARY, ask
-from support.bodies import get, put
+from support.bodies import get, put, wait_for_no_bodies
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
 from support.outside import stores_section
 
@@ -189,6 +189,31 @@ def test_a_completion_that_a_gateway_repeats_keeps_its_claim(site):
     with site.target.proxy.fault("twice", "POST", "uploadId") as repeated:
         made = site.create(site.url("repeated.snap"), "--without-data")
     assert repeated.hits == 1 and made["claim"] in site.traces()[0]
+
+
+def test_a_repeated_completion_keeps_its_claim_if_the_keys_may_only_write(site):
+    with site.target.proxy.fault("denied", "HEAD"), site.target.proxy.fault("twice", "POST", "uploadId"):
+        site.run("create", "--to", site.url("blind.snap"), "--without-data", code=2, says="unknown whether")
+    assert site.target.keys("blind.snap") and site.export()["claim"] in site.traces()[0]
+
+
+def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(site, own_cluster, outside, tmp_path):
+    options = {"admin": {"token_file": site.token_file}, "extra": stores_section(outside), "storage": {"cache_bytes": 0}}
+    own = Site(own_cluster(1, **options).start().nodes[0], site.token_file, site.target)
+    assert own.node.client().request("PUT", "/moved").status == 200
+    own.write("/moved/a")
+    own.write("/moved/b")
+    base = own.create(tmp_path / "full.snap")["path"]
+    own.run("bucket", "place", "--in", "far", "--bucket", "moved", "--move", program=[ADMIN_BINARY])
+    wait_for_no_bodies([own.node])
+    pair = ["--from", own.create(tmp_path / "small.snap", "--base", base)["path"], "--base", base]
+    outside.delete(min(outside.segments()))
+
+    heir = own_cluster(1, **options).nodes[0]
+    own.run("restore", *pair, "--skip-lost", "--config", heir.configuration_path, "--data-dir", heir.data, program=[BINARY])
+    own.expect(heir.cluster.start().nodes[0])
+    assert json.loads(own.run("restore", *pair, "--yes", "--output", "json"))["bodies_rescued"] == 1
+    own.expect(own.node)
 
 
 def test_a_key_that_appears_meanwhile_is_not_replaced(site):

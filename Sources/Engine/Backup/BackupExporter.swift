@@ -261,10 +261,8 @@ package final class BackupExporter: Sendable {
         var lost = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             try StoredReferences.ids(inStores: lostStores, of: exported.snapshot)
         }
-        if request.isSelfContained {
-            var inBase = BodyInventory.Cursor(request.base?.inventory)
-            for id in lost.sorted() where inBase.contains(id) { lost.remove(id) }
-        }
+        var inBase = BodyInventory.Cursor(request.base?.inventory)
+        for id in lost.sorted() where inBase.contains(id) { lost.remove(id) }
         try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
             if lost.contains(body.id) { return }
             do throws(BackupError) {

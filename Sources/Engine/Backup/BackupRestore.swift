@@ -201,7 +201,7 @@ package struct BackupRestore: Sendable {
             try await proof.claim()
             try await proof.run(damaged: damaged, keys: { keys })
             let baseReader = base.map { BackupReader($0, damaged: damaged, threads: threads) }
-            try await writeBodies(of: file, reader, baseReader, store, threads)
+            try await writeBodies(of: file, reader, baseReader, movedCount: proof.movedCount, store, threads)
             var restored = file.summary
             (restored.lost, restored.findings) = (proof.lost, proof.findings)
             restored.hasPausedLifecycle = try store.finish(as: lineage)
@@ -218,10 +218,12 @@ package struct BackupRestore: Sendable {
 
     /// Reads both files to their ends.
     private func writeBodies(
-        of file: OpenedBackup, _ reader: BackupReader, _ base: BackupReader?, _ store: RestoredStore, _ threads: NIOThreadPool
+        of file: OpenedBackup, _ reader: BackupReader, _ base: BackupReader?, movedCount: UInt64, _ store: RestoredStore,
+        _ threads: NIOThreadPool
     ) async throws(BackupError) {
         var bodies: ObjectDataStore?
-        if file.header.savedBodies.count > 0 {
+        let expectedCount = file.header.savedBodies.count &+ movedCount
+        if expectedCount > 0 {
             bodies = try await writing { () throws(ObjectDataStoreError) in
                 try ObjectDataStore(
                     root: target.objectDataPath, fileSystem: fileSystem, node: 0, threads: threads, logger: logger)
@@ -238,7 +240,7 @@ package struct BackupRestore: Sendable {
             count += 1
             if let bodies, try store.needsFile(of: body) { try await write(body, from: base, to: bodies) }
         }
-        guard count == file.header.savedBodies.count else {
+        guard count == expectedCount else {
             throw .wrongBase(reason: "\(file.path) needs bodies that its base lacks")
         }
     }

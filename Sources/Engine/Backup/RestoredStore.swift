@@ -30,12 +30,17 @@ struct RestoredStore: Sendable {
     func expect(_ body: StoredBody) throws(BackupError) { try file.expect(body, in: snapshot) }
 
     /// Whether the state in the file, before any amendment, names this body of its base.
-    func names(_ body: StoredBody) throws(BackupError) -> Bool { try file.needs(body, in: snapshot) }
+    func names(_ body: StoredBody) throws(BackupError) -> Bool {
+        try BackupError.reading(snapshot) { state throws(MetadataReadError) in
+            try state.bodyReference(body.id)?.length == body.length
+        }
+    }
 
     /// False if the body was given up, or was found in an outside store.
     func needsFile(of body: StoredBody) throws(BackupError) -> Bool {
         try BackupError.reading(store.makeSnapshot()) { state throws(MetadataReadError) in
-            try state.bodyReference(body.id)?.isLocal == true
+            guard let reference = try state.bodyReference(body.id) else { return false }
+            return reference.isLocal && reference.copy == nil
         }
     }
 

@@ -21,6 +21,9 @@ package struct RestoreProof: Sendable {
     /// Bodies that are looked for at a time.
     package var pageCount = ExportedState.pageCount
 
+    /// Outside bodies that the base of a differential backup lists, because they were local then.
+    private(set) var movedCount: UInt64 = 0
+
     let file: OpenedBackup
     let store: RocksDBStore
     private(set) var finder: BodyFinder
@@ -120,6 +123,7 @@ package struct RestoreProof: Sendable {
     private mutating func proveBodies(damaged: Set<BodyID>, _ progress: (Int) -> Void) async throws(BackupError) {
         let snapshot = store.makeSnapshot()
         var (missing, marked, last) = ([StoredBody](), Set<BodyID>(), BodyID?.none)
+        var inBase = BodyInventory.Cursor(file.header.base?.inventory)
         repeat {
             let page = try await BackupError.blocking(on: threads) { [last, pageCount] () throws(BackupError) in
                 try StoredReferences.page(of: snapshot, after: last, countMax: pageCount)
@@ -129,7 +133,10 @@ package struct RestoreProof: Sendable {
             let held = Set(page.map(\.id)).subtracting(wanted.map(\.id))
             try await amend(
                 read(snapshot) { saved throws(MetadataReadError) in try saved.markedLost(among: held) }.map { .useFiles($0) })
-            missing += try await settle(wanted.map(\.id), in: snapshot, &marked)
+            let moved: [BodyID] = wanted.filter { $0.reference.copy != nil && inBase.contains($0.id) }.map(\.id)
+            movedCount += UInt64(moved.count)
+            let spares = Set(moved.filter { !damaged.contains($0) })
+            missing += try await settle(wanted.map(\.id), in: snapshot, spares: spares, &marked)
             if exceedsBound(missing.count + marked.count) { throw .tooManyLost(path: file.path, countMax: Self.lostCountMax) }
             for body in page { progress(Int(clamping: body.reference.length)) }
             last = page.last?.id
@@ -163,14 +170,20 @@ package struct RestoreProof: Sendable {
     /// - Parameter marked: gets the lost bodies that a promotion has marked. Their objects stay, and wait for them.
     /// - Returns: the other lost ones.
     private mutating func settle(
-        _ ids: [BodyID], in snapshot: RocksDBSnapshot, listed: [BodyID: [OutsideCopy]] = [:], _ marked: inout Set<BodyID>
+        _ ids: [BodyID], in snapshot: RocksDBSnapshot, listed: [BodyID: [OutsideCopy]] = [:], spares: Set<BodyID> = [],
+        _ marked: inout Set<BodyID>
     ) async throws(BackupError) -> [StoredBody] {
         var (missing, amendments) = ([StoredBody](), [StateAmendment]())
-        for search in try await search(ids, in: snapshot, listed: listed) {
+        for search in try await search(ids, in: snapshot, listed: listed, spares: spares) {
             if let amendment = finder.amendment(after: search) {
                 amendments.append(amendment)
                 findings.rescuedCount += 1
             } else if case .found(.unclaimed) = search.step {
+                findings.rescuedCount += 1
+            } else if case .found = search.step {
+                continue
+            } else if spares.contains(search.body.id) {
+                amendments.append(.useFiles(search.body.id))
                 findings.rescuedCount += 1
             } else if search.step == .lost, search.isMarkedLost {
                 amendments.append(.markLost(search.body))
@@ -183,9 +196,10 @@ package struct RestoreProof: Sendable {
         return missing
     }
 
+    /// - Parameter spares: the bodies that the base can supply. Their searches may also end with `.undecided`.
     /// - Returns: searches that have ended with `.found` or `.lost`.
     private func search(
-        _ ids: [BodyID], in snapshot: RocksDBSnapshot, listed: [BodyID: [OutsideCopy]] = [:]
+        _ ids: [BodyID], in snapshot: RocksDBSnapshot, listed: [BodyID: [OutsideCopy]] = [:], spares: Set<BodyID> = []
     ) async throws(BackupError) -> [BodySearch] {
         let claimed = await finder.stores.claimed
         var open: [(id: BodyID, previous: BodySearch?)] = ids.map { ($0, nil) }
@@ -203,8 +217,9 @@ package struct RestoreProof: Sendable {
             }
             open = []
             for search in try await perform(searches) {
-                if case .undecided(let reason) = search.step { throw .outsideStore(reason: reason) }
-                if search.step == .lost { await finder.stores.missed(search) }
+                let hasSpare = spares.contains(search.body.id)
+                if case .undecided(let reason) = search.step, !hasSpare { throw .outsideStore(reason: reason) }
+                if search.step == .lost, !hasSpare { await finder.stores.missed(search) }
                 if search.step == .again { open.append((search.body.id, search)) } else { ended.append(search) }
             }
         }
