@@ -18,8 +18,8 @@ final class CertificateWatchTests: Sendable {
     deinit { try? FileManager.default.removeItem(atPath: directory) }
 
     private func write(_ certificate: String, _ key: String) throws {
-        try certificate.write(toFile: "\(directory)/certificate", atomically: true, encoding: .utf8)
-        try key.write(toFile: "\(directory)/key", atomically: true, encoding: .utf8)
+        try certificate.write(toFile: "\(directory)/certificate", atomically: false, encoding: .utf8)
+        try key.write(toFile: "\(directory)/key", atomically: false, encoding: .utf8)
     }
 
     private func start() throws -> CertificateWatch {
