@@ -239,7 +239,7 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
     before = everything(nodes[0])
     assert len(outside.segments()) > 5
     fresh.destroy()
-    for key in outside.keys():
+    for key in outside.keys(part=""):
         outside.delete(key)
     for node in nodes:
         node.configuration_path.write_text(node.configuration_path.read_text().replace(stores, ""))
