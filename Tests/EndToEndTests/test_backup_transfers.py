@@ -210,9 +210,16 @@ def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(site, ow
     outside.delete(min(outside.segments()))
 
     heir = own_cluster(1, **options).nodes[0]
-    own.run("restore", *pair, "--skip-lost", "--config", heir.configuration_path, "--data-dir", heir.data, program=[BINARY])
+    done = backups.run("restore", *pair, "--skip-lost", "--config", heir.configuration_path, "--data-dir", heir.data)
+    assert done.returncode == 0, done.stderr
     own.expect(heir.cluster.start().nodes[0])
     assert json.loads(own.run("restore", *pair, "--yes", "--output", "json"))["bodies_rescued"] == 1
+    own.expect(own.node)
+
+    for key in outside.keys():
+        outside.delete(key)
+    rest = own.create(tmp_path / "rest.snap", "--base", base, "--skip-lost")["path"]
+    own.run("restore", "--from", rest, "--base", base, "--yes")
     own.expect(own.node)
 
 
