@@ -11,8 +11,10 @@ import pytest
 from support import backups
 from support.admin import ADMIN_BINARY, ask
 from support.bodies import get, put, wait_for_no_bodies
+from support.clients import make_client
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
 from support.outside import stores_section
+from support.server import USERS
 
 TOKEN = "a-token-for-moving-snapshots"
 ROUTES = ["/metadata/snapshots/download", "/metadata/snapshots/confirm", "/metadata/restores/upload"]
@@ -159,6 +161,19 @@ def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_
     site.run("restore", *pair, "--yes")
     site.expect(site.node)
     site.write("/far/claimed")
+
+
+def test_the_clusters_own_bucket_is_refused_but_its_namesake_is_not(site):
+    own, bucket, key = make_client(site.node), site.target.bucket, 'own/"ü".snap'
+    own.create_bucket(Bucket=bucket)
+    own.create_multipart_upload(Bucket=bucket, Key=key)
+    access, secret = USERS["root"]
+    with site.leaving_nothing():
+        site.run(
+            "create", "--to", site.url(key), "--s3-endpoint", site.node.s3_url, code=64, says="would be lost with it",
+            AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret, AWS_SECRET_ACCESS_KEY_FILE="")
+    assert len(own.list_multipart_uploads(Bucket=bucket)["Uploads"]) == 1
+    site.create(site.url(key), "--without-data")
 
 
 def test_small_parts_need_no_temporary_directory(site, tmp_path):
