@@ -108,6 +108,32 @@ def test_a_preview_needs_the_rights_to_save_the_rule_and_to_list(server, s3, buc
         assert preview(keys, asked).status_code == 400
 
 
+def test_a_preview_by_tag_needs_the_right_to_read_all_tags(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="secret/k", Tagging="a=b")
+    rule = {"Status": "Enabled", "Filter": {"Tag": {"Key": "a", "Value": "b"}}, "Expiration": {"Days": 1}}
+    fields = {"bucket": bucket, "rules": json.dumps({"Rules": [rule]}), "in_days": 2}
+    keys = make_user(server, "by-tag", {"Action": ["s3:PutLifecycleConfiguration", "s3:List*"]})
+
+    def preview(*statements):
+        make_client(server, "root", "iam").put_user_policy(
+            UserName="by-tag", PolicyName="tags", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+        return session(server, keys)("lifecycle/preview", "POST", json=fields).json()
+
+    allow = {"Effect": "Allow", "Action": "s3:Get*Tagging", "Resource": f"arn:aws:s3:::{bucket}/*"}
+    secret = f"arn:aws:s3:::{bucket}/secret/*"
+    assert [item["key"] for item in preview(allow)["items"]] == ["secret/k"]
+    assert session(server)("lifecycle/preview", "POST", json=fields).json()["items"]
+    for statements in (
+        [allow | {"Action": "s3:GetObjectTagging"}],
+        [allow | {"Action": "s3:GetObjectVersionTagging"}],
+        [allow | {"Resource": f"arn:aws:s3:::{bucket}/open/*"}],
+        [allow | {"Condition": {"StringNotEquals": {"s3:ExistingObjectTag/a": "b"}}}],
+        [allow, allow | {"Effect": "Deny", "Resource": secret}],
+        [{"Effect": "Allow", "Action": allow["Action"], "NotResource": secret}],
+    ):
+        assert preview(*statements).get("code") == "TagsDenied", statements
+
+
 def test_a_long_list_with_a_long_name_costs_a_preview_little_memory(own_server):
     server = own_server.start()
     make_client(server).create_bucket(Bucket="previewed")

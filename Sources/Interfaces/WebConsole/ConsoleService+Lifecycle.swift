@@ -23,8 +23,8 @@ extension ConsoleService {
         let outcome: Outcome
         do throws(S3Error) {
             outcome = try await s3.operations.objects.inTurn(of: S3Identity(caller)) { () async throws(S3Error) -> Outcome in
-                let id = try await admit(caller, toPreview: wanted.bucket, request)
-                do throws(AdminError) { return .success(try await node.preview(wanted, admitted: id)) } catch {
+                let admitted = try await admit(caller, toPreview: wanted.bucket, request)
+                do throws(AdminError) { return .success(try await node.preview(wanted, admitted: admitted)) } catch {
                     return .failure(error)
                 }
             }
@@ -33,19 +33,22 @@ extension ConsoleService {
     }
 
     /// Returns the bucket's id, because its name can pass to another account at any time.
-    private func admit(_ caller: S3Credential, toPreview name: String, _ request: HTTPRequest) async throws(S3Error) -> BucketID
-    {
+    private func admit(_ caller: S3Credential, toPreview name: String, _ request: HTTPRequest) async throws(S3Error) -> (
+        bucket: BucketID, readsTags: Bool
+    ) {
         try BucketName.validate(name)
         var ids: Set<BucketID> = []
+        var readsTags = false
         for operation in [S3Operation.putBucketLifecycle, .listObjectVersions, .listMultipartUploads] {
             var asked = asking(operation, bucket: name, request, by: caller)
             asked.admit(try await s3.operations.access.right(of: asked))
+            if operation == .putBucketLifecycle { readsTags = try await s3.operations.access.mayReadAllTags(by: asked) }
             let reference = try asked.bucketReference()
             do throws(EngineError) { ids.insert(try await s3.engine.getBucket(reference, read: .eventual).id) } catch {
                 throw S3Error(error)
             }
         }
         guard ids.count == 1, let id = ids.first else { throw .accessChanged }
-        return id
+        return (id, readsTags)
     }
 }

@@ -24,7 +24,8 @@ extension AdminRoute {
 extension AdministeredNode {
     /// - Parameter admitted: for a caller who is no administrator, the bucket that it may see. Such a caller gets one rule and a
     ///   bounded scan.
-    package func preview(_ request: LifecyclePreviewRequest, admitted: BucketID? = nil) async throws(AdminError)
+    package func preview(_ request: LifecyclePreviewRequest, admitted: (bucket: BucketID, readsTags: Bool)? = nil)
+        async throws(AdminError)
         -> LifecyclePreviewDocument
     {
         var time = engine.time.now + (request.inDays ?? 0) * lifecycleWorker.day.milliseconds
@@ -33,12 +34,16 @@ extension AdministeredNode {
         let stores = engine.storesByClass
         let (bucket, chosen) = try await read { reader throws(MetadataReadError) in
             let bucket = try reader.existingBucket(request.bucket)
-            if let admitted, admitted != bucket.id { throw .failed(.noSuchBucket) }
+            if let admitted, admitted.bucket != bucket.id { throw .failed(.noSuchBucket) }
             let stored = request.rules == nil ? try reader.lifecycle(of: bucket) : nil
             return (bucket, Result { () throws(AdminError) in try request.configuration(stored: stored, stores: stores) })
         }
         let rules = try chosen.get()
         guard admitted == nil || rules.rules.count == 1 else { throw .malformed("Specify exactly one rule.") }
+        if let admitted, !admitted.readsTags, rules.rules.contains(where: { !$0.filter.tags.isEmpty }) {
+            throw AdminError(
+                .forbidden, "TagsDenied", "A tag filter needs permission to read the tags of all versions in the bucket.")
+        }
         let recordCountMax = admitted == nil ? UInt64.max : LifecyclePreviewRequest.scanCountMax
         var preview = LifecyclePreview(
             request.bucket, bucket, rules, from: place, day: lifecycleWorker.day, atMilliseconds: time,
