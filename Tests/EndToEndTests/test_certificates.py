@@ -211,6 +211,13 @@ def test_a_running_cluster_changes_its_authority(own_cluster, tmp_path):
         wait_until(lambda reason=reason: reason in loaded(member)["peer"].get("reload_error", ""), 30, member.log)
         assert loaded(member)["peer"]["serial"] == first.serial
 
+    for trusted in ((new,), (new, old)):
+        mount.swap(first, old)
+        wait_until(lambda: "reload_error" not in loaded(member)["peer"], 30, member.log)
+        mount.swap(second, *trusted)
+        wait_until(lambda: "cut this node off" in loaded(member)["peer"].get("reload_error", ""), 30, member.log)
+        assert loaded(member)["peer"]["serial"] == first.serial
+
     for count, (certificate, issuer, trusted) in enumerate(((first, old, (new, old)), (second, new, (new, old)), (second, new, (new,))), 1):
         mount.swap(certificate, *trusted)
         wait_until(lambda count=count: all(each.log().count("were reloaded") == count for each in cluster.nodes), 30, member.log)
@@ -229,3 +236,7 @@ def test_a_running_cluster_changes_its_authority(own_cluster, tmp_path):
         key = f"/renewed/{writer.number}"
         wait_until(lambda writer=writer, key=key: writer.client().request("PUT", key, body=body).status == 200, 60, writer.log)
         assert reader.client().request("GET", key).body == body
+
+    mount.swap(first, old)
+    leader.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: loaded(leader)["peer"]["serial"] == first.serial, 30, leader.log)

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// It polls, because inotify sees neither a swapped link further up the path nor another machine's writes to a shared disk.
 package final class CertificateWatch: Sendable {
-    package typealias Objection = @Sendable (_ new: TLSIdentity, _ old: TLSIdentity) -> TLSFiles.Problem?
+    package typealias Objection = @Sendable (_ new: TLSIdentity, _ old: TLSIdentity, _ isSignalled: Bool) -> TLSFiles.Problem?
     package typealias Installer = @Sendable (TLSIdentity) throws -> Void
 
     private struct Polling {
@@ -25,7 +25,7 @@ package final class CertificateWatch: Sendable {
 
     /// Blocks.
     /// - Parameter objection: a further check of renewed files.
-    package init(_ files: TLSFiles, objection: @escaping Objection = { _, _ in nil }) throws(TLSFiles.Problem) {
+    package init(_ files: TLSFiles, objection: @escaping Objection = { _, _, _ in nil }) throws(TLSFiles.Problem) {
         let identity = try files.load()
         (self.files, self.objection) = (files, objection)
         loaded = Mutex((identity, nil))
@@ -69,7 +69,9 @@ package final class CertificateWatch: Sendable {
             guard files.stamp() == stamp else { return log(.info, "certificates are still being written") }
             let isRenewed = new.chain != old.chain || new.authorities != old.authorities
             if isRenewed {
-                if let problem = new.regression(from: old, in: files, at: now) ?? objection(new, old) { throw problem }
+                if let problem = new.regression(from: old, in: files, at: now) ?? objection(new, old, signal != nil) {
+                    throw problem
+                }
                 do { for install in polling.installers { try install(new) } } catch {
                     throw TLSFiles.Problem(files.certificate, "cannot be installed: \(error)")
                 }

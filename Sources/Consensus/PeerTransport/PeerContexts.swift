@@ -23,18 +23,25 @@ extension PeerContexts {
     /// Why peers would reject a renewal. Open connections would hide that until the next restart or network fault.
     ///
     /// A test counts only if `old` passes it, because a node need not trust its own certificate, and its address may have changed.
-    static func regression(from old: TLSIdentity, to new: TLSIdentity, in files: TLSFiles, host: String?) -> TLSFiles.Problem? {
-        func breaks(_ host: String?) -> Bool { !connectsToItself(new, host: host) && connectsToItself(old, host: host) }
+    /// - Parameter isSignalled: an operator asked for the reload, and may be changing the authority of all nodes at once.
+    static func regression(from old: TLSIdentity, to new: TLSIdentity, in files: TLSFiles, host: String?, isSignalled: Bool)
+        -> TLSFiles.Problem?
+    {
+        func breaks(_ host: String?) -> Bool { !connects(new, to: new, host: host) && connects(old, to: old, host: host) }
         if breaks(nil) {
             return TLSFiles.Problem(
                 files.certificate, "is not valid for both client and server use under the authorities in", files.authority)
         }
-        guard let host, breaks(host) else { return nil }
-        return TLSFiles.Problem(files.certificate, "does not name this node's host, \(host)")
+        if let host, breaks(host) { return TLSFiles.Problem(files.certificate, "does not name this node's host, \(host)") }
+        // Each side verifies the other, so one direction is enough.
+        guard !isSignalled, !connects(new, to: old, host: nil), connects(old, to: old, host: nil) else { return nil }
+        return TLSFiles.Problem(
+            files.certificate,
+            "would cut this node off from peers with the old files; replace the authority in steps, or force it with SIGHUP")
     }
 
     /// Runs a handshake in memory, which applies exactly the rules of a real one.
-    private static func connectsToItself(_ identity: TLSIdentity, host: String?) -> Bool {
+    private static func connects(_ identity: TLSIdentity, to listener: TLSIdentity, host: String?) -> Bool {
         let loop = EmbeddedEventLoop()
         let (client, server) = (EmbeddedChannel(loop: loop), EmbeddedChannel(loop: loop))
         defer {
@@ -47,7 +54,7 @@ extension PeerContexts {
             let address = host.flatMap { try? SocketAddress(ipAddress: $0, port: 0) }
             try client.pipeline.syncOperations.addHandler(
                 NIOSSLClientHandler(context: contexts.clients[0], serverHostname: address == nil ? host : nil))
-            try server.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: contexts.server))
+            try server.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: PeerContexts(listener).server))
             let remote = try address ?? SocketAddress(ipAddress: "0.0.0.0", port: 0)
             for channel in [server, client] {
                 channel.remoteAddress = remote

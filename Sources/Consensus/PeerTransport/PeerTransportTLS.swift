@@ -147,8 +147,8 @@ extension PeerTransportTLS {
     {
         let files = TLSFiles(.peer, certificate: certificateFile, key: keyFile, authority: trustRootsFile)
         do {
-            let watch = try CertificateWatch(files) { new, old in
-                PeerContexts.regression(from: old, to: new, in: files, host: host)
+            let watch = try CertificateWatch(files) { new, old, isSignalled in
+                PeerContexts.regression(from: old, to: new, in: files, host: host, isSignalled: isSignalled)
             }
             let current = Current(try PeerContexts(watch.identity))
             watch.onRenewal { identity in
