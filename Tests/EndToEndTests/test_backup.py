@@ -554,3 +554,11 @@ def test_a_file_without_data_gives_its_small_objects_on_request(file, own_cluste
     start(cluster, node)
     assert [get(node, f"/{BUCKET}/kept/{number}").status for number in range(7)] == [200] * 4 + [404] * 3
     create(node, cluster.directory / "healthy.snap")
+
+
+def test_a_restore_warns_if_the_configuration_names_another_directory(tmp_path):
+    configuration = tmp_path / "server.yaml"
+    configuration.write_text(f"data_dir: {tmp_path}/data\n")
+    for name, warns in (("typo", True), ("data", False), ("./data/", False)):
+        done = restore(tmp_path / "none.snap", f"{tmp_path}/{name}", "--config", configuration)
+        assert (f"data_dir is {tmp_path}/data." in done.stderr) == warns, done

@@ -45,6 +45,7 @@ struct Restore: AsyncParsableCommand {
 
     mutating func run() async throws {
         let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
+        warnOfOtherDirectory()
         let engine = EngineConfiguration.offline(settings)
         let replication = settings.metadata.engineType == .replicated ? settings.metadata.replication : nil
         let secrets = settings.encryption.secrets + (replication?.security.secrets ?? [])
@@ -87,6 +88,19 @@ struct Restore: AsyncParsableCommand {
             if (error as? TransferError)?.kind == .usage { throw ExitCode.validationFailure }
             throw (error as? BackupError)?.isOfFile == true ? ExitCode.badData : ExitCode.cannotRun
         }
+    }
+
+    /// No error: the directory may be moved or mounted there later.
+    private func warnOfOtherDirectory() {
+        guard let config,
+            let loaded = try? ServerConfiguration.load(file: config, environment: ProcessInfo.processInfo.environment)
+        else { return }
+        func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
+        let configured = loaded.configuration.dataDirectory
+        guard resolved(configured) != resolved(dataDir) else { return }
+        LineWriter.standardError.write(
+            "rustfs-metadata: warning: with \(config), data_dir is \(configured). To serve the restored data, set it to \(dataDir)."
+        )
     }
 }
 
