@@ -9,6 +9,7 @@ import pytest
 import requests
 from support.admin import ask, rustfs_admin
 from support.cluster import ROOT, wait_until
+from support.console import Console, chromium
 from support.keyring import encryption_section
 
 CALM = {"election_timeout_ms": 3000}
@@ -132,3 +133,10 @@ def test_a_full_cluster_is_not_healthy_but_serves_reads_and_deletions(own_cluste
     wait_for(node, "warning", "health", [1], "5 of 8 S3 requests")
     # The nodes have to be stopped one by one to get larger disks.
     assert requests.get(f"{node.s3_url}/minio/health/cluster?maintenance=true", timeout=30).status_code == 200
+    leader = cluster.wait_for_leader()
+    heir = next(each for each in cluster.nodes if each is not leader)
+    with chromium() as browser:
+        console = Console(browser)
+        console.sign_in(node, page="members")
+        console.press("Make leader", console.row(f"Node {heir.number}"))
+        console.is_told(f"Node {heir.number} is now the leader.")

@@ -28,8 +28,9 @@ export async function members(_, signal) {
   if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/operations/change-size.md to turn it into a cluster."))];
   const place = h("div.card");
   const ifSites = cell => (status.sites?.some(site => site.name !== "default") ? [cell] : []);
+  const canLead = node => node.status === "healthy" || (node.status === "unhealthy" && node.problems?.length === 1 && node.problems[0].code === "disk_full");
   const cells = node => [`Node ${node.id}`, node.address, ...ifSites(node.site), roleOf(node), h(`span.${toneOf(node.status)}`, node.status), row(
-    node.role === "follower" && node.status === "healthy" && button("Make leader", async () => {
+    node.role === "follower" && canLead(node) && button("Make leader", async () => {
       await admin("POST", "/metadata/leadership", {to: node.id});
       tell(`Node ${node.id} is now the leader.`);
     }),
