@@ -166,6 +166,11 @@ final class ConfigurationSection {
 }
 
 extension ConfigurationSection {
+    /// Adds advice to the error about a section that is not a map.
+    func adviseIfMalformed(_ advice: String) {
+        if isMalformed { report(at: origin, key: path, advice) }
+    }
+
     /// The file has the key here, whatever its value.
     func has(_ key: String) -> Bool { entries.contains { $0.name == key } }
 

@@ -95,7 +95,8 @@ struct BootstrapKeys {
             }?.elements ?? []
         value.buckets =
             section.list("buckets") { bucket in
-                Bootstrap.Bucket(
+                bucket.adviseIfMalformed("write '- name: NAME', or list plain names in bootstrap.bucket_names")
+                return Bootstrap.Bucket(
                     name: name("bucket", bucket), isVersioned: bucket.value("versioning", .truth, default: false).value,
                     policy: bucket.optional("policy", .policy)?.value)
             }?.elements ?? []

@@ -29,7 +29,8 @@ enum BootstrapCheck {
             report(.error, "bootstrap.bucket_names[\(index)]", "is '\(name)'; it \(fault.rawValue)")
         }
         for (index, bucket) in configuration.bootstrap.buckets.enumerated() {
-            if let fault = BucketName.fault(of: bucket.name) {
+            // An empty name stands for an error that is already reported.
+            if !bucket.name.isEmpty, let fault = BucketName.fault(of: bucket.name) {
                 report(.error, "bootstrap.buckets[\(index)].name", "is '\(bucket.name)'; it \(fault.rawValue)")
             }
             guard let policy = bucket.policy else { continue }
