@@ -231,7 +231,7 @@ def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(site, ow
     assert json.loads(own.run("restore", *pair, "--yes", "--output", "json"))["bodies_rescued"] == 1
     own.expect(own.node)
 
-    for key in outside.keys():
+    for key in outside.keys():  # noqa: SIM118
         outside.delete(key)
     rest = own.create(tmp_path / "rest.snap", "--base", base, "--skip-lost")["path"]
     own.run("restore", "--from", rest, "--base", base, "--yes")

@@ -62,7 +62,7 @@ def test_a_pair_restores_encrypted_and_locked_objects_with_and_without_the_store
     wait_for_no_bodies(cluster.nodes)
     check(cluster.nodes)
 
-    for key in outside.keys():
+    for key in outside.keys():  # noqa: SIM118
         outside.delete(key)
     assert "local now" in snapshot(node, *restore)
     check(cluster.nodes)
