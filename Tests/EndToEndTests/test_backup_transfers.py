@@ -55,7 +55,9 @@ class Site:
         return self.node.status().get("snapshot_export", {})
 
     def last_backup(self):
-        return self.node.status().get("last_backup", {}).get("id")
+        # A node that is slow to read its state leaves out both the backup and `lifecycle`.
+        status = wait_until(lambda: "lifecycle" in (now := self.node.status()) and now, 60, self.node.status)
+        return status.get("last_backup", {}).get("id")
 
     def traces(self):
         claims = {claim["name"] for claim in ask(self.node, "GET", "/claims", token=TOKEN)[1]["claims"] if "backup-" in claim["name"]}

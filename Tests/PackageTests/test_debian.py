@@ -76,7 +76,7 @@ def test_install_upgrade_remove_and_purge(debian):
     debian("systemctl", "start", "rustfs-backup")
     backup = debian("find", BACKUPS, "-name", "*.snap", "-user", "rustfs")
     debian("systemctl", "enable", "--now", TIMER)
-    assert "last_backup" in debian("rustfs-admin", "metadata", "status", "--output", "json")
+    wait_until(lambda: "last_backup" in debian("rustfs-admin", "metadata", "status", "--output", "json"))
     debian("systemctl", "stop", NAME)
     debian("find", DATA, "-mindepth", "1", "-delete")
     debian("runuser", "-u", "rustfs", "--", NAME, "restore", "--from", backup, "--config", f"{ETC}/server.yaml", "--data-dir", DATA)
