@@ -27,6 +27,8 @@ from support.server import Server, write_configuration
 MANUAL = (ROOT / "docs/operations/backup.md").read_text()
 TOKEN = secrets.token_hex(32)
 AS_USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.getuid() == 0 else []
+# Root's TMPDIR may be closed to that user.
+REACHABLE = "/tmp" if AS_USER else None
 CREATE = "rustfs-admin metadata snapshot create"
 WEBHOOK = "notifications: {webhooks: [{name: archive, url: 'http://127.0.0.1:%d/'}]}\n"
 
@@ -88,7 +90,7 @@ class Installation:
 @pytest.fixture(scope="module")
 def programs():
     """The user may not be able to reach the checkout."""
-    with tempfile.TemporaryDirectory() as name:
+    with tempfile.TemporaryDirectory(dir=REACHABLE) as name:
         directory = pathlib.Path(name)
         directory.chmod(0o755)
         for file, source in ("rustfs-metadata", BINARY), ("rustfs-admin", ADMIN_BINARY), ("preload.so", ENVIRONMENT["LD_PRELOAD"]):
@@ -107,7 +109,7 @@ def target(workspace):
 
 @contextlib.contextmanager
 def installation(programs, target):
-    with tempfile.TemporaryDirectory() as root:
+    with tempfile.TemporaryDirectory(dir=REACHABLE) as root:
         made = Installation(pathlib.Path(root), programs, target)
         try:
             yield made
