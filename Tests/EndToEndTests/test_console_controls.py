@@ -132,6 +132,10 @@ def test_a_tenant_sees_what_a_rule_would_delete_before_it_is_saved(console, node
     console.answer("Apply rule")
     console.sees("Expires objects from 2099-01-01 on.", console.card("Lifecycle"))
     bob.delete_bucket_lifecycle(Bucket="previewed")
+    # The test of quotas needs an empty account.
+    for listed in bob.list_objects_v2(Bucket="previewed")["Contents"]:
+        bob.delete_object(Bucket="previewed", Key=listed["Key"])
+    bob.delete_bucket(Bucket="previewed")
 
 
 def test_transitions_survive_the_editor_and_never_become_expirations(console, node, s3, bucket):
