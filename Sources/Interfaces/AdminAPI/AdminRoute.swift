@@ -4,6 +4,16 @@ import ReplicaCore
 
 /// One authenticated operation of the administration interface: a file in `Operations` for each.
 package struct AdminRoute: Sendable {
+    /// Which calls are certain to get an audit line. The others may share one (`AdminAudit`).
+    enum Audit {
+        /// For whatever changes something.
+        case always
+        /// The route's `event` tells from the request whether it changes something.
+        case ifCommand
+        /// For reads: only if the caller has shown credentials.
+        case withCredentials
+    }
+
     package let method: HTTPMethod
     /// With `{id}` where the id of a node, a lease, a token or a lineage, or the name of a bucket or an outside store, stands.
     package let path: String
@@ -20,7 +30,7 @@ package struct AdminRoute: Sendable {
     let perform: @Sendable (AdminCall) async throws(AdminError) -> [UInt8]
 
     init(
-        _ method: HTTPMethod, _ path: String, action: String, parameters: Set<String> = [], hasBody: Bool = false,
+        _ method: HTTPMethod, _ path: String, action: String, audit: Audit, parameters: Set<String> = [], hasBody: Bool = false,
         bodyByteCountMax: Int = 64 << 10, refusesCrossSite: Bool = false,
         event: @escaping @Sendable (AdminCall, _ answer: [UInt8]?) -> AuditEvent? = { _, _ in nil },
         perform: @escaping @Sendable (AdminCall) async throws(AdminError) -> [UInt8]
@@ -32,7 +42,11 @@ package struct AdminRoute: Sendable {
         self.hasBody = hasBody
         self.bodyByteCountMax = bodyByteCountMax
         self.refusesCrossSite = refusesCrossSite
-        self.event = { event($0, $1) ?? AuditEvent(action: action, isCommand: method != .GET) }
+        self.event = { call, answer in
+            var made = event(call, answer) ?? AuditEvent(action: action, isCommand: true)
+            if audit != .ifCommand { made.isCommand = audit == .always }
+            return made
+        }
         self.perform = perform
     }
 

@@ -6,7 +6,7 @@ extension AdminRoute {
     /// Every action of IAM's API. The body is JSON and not a form, as IAM's own is: any web page can have a browser send a form, and a node
     /// on a loopback address may ask for no credentials.
     static let access = AdminRoute(
-        .POST, "/iam", action: "iam", hasBody: true,
+        .POST, "/iam", action: "iam", audit: .ifCommand, hasBody: true,
         event: { call, answer in (try? AccessRequest(call.body)).map { AuditEvent($0, answer) } }
     ) { call throws(AdminError) in
         AdminJSON.encode(try await call.access.perform(try AccessRequest(call.body)))

@@ -5,7 +5,9 @@ import Raft
 import ReplicaCore
 
 extension AdminRoute {
-    static let addNode = AdminRoute(.POST, "/metadata/nodes", action: OperatorCommand.Action.addNode.rawValue, hasBody: true) {
+    static let addNode = AdminRoute(
+        .POST, "/metadata/nodes", action: OperatorCommand.Action.addNode.rawValue, audit: .always, hasBody: true
+    ) {
         call throws(AdminError) in
         let node = try NewNodeRequest(call)
         return try await call.done(.add(NodeID(node.id), address: Array(node.address.utf8)))

@@ -3,7 +3,8 @@ import NIOHTTP1
 import ReplicaCore
 
 extension AdminRoute {
-    static let autopilot = AdminRoute(.GET, "/autopilot", action: "autopilot-status") { call throws(AdminError) in
+    static let autopilot = AdminRoute(.GET, "/autopilot", action: "autopilot-status", audit: .withCredentials) {
+        call throws(AdminError) in
         let cluster = try call.cluster
         if let document = await cluster.clusterStatus().autopilot { return AdminJSON.encode(document) }
         var topology = await cluster.topology()

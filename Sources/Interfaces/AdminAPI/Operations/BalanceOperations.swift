@@ -8,11 +8,12 @@ extension AdminRoute {
         .changeTopology(.drain(NodeID(try call.nodeID())))
     }
 
-    static let undrain = AdminRoute(.DELETE, drain.path, action: "undo-drain") { call throws(AdminError) in
+    static let undrain = AdminRoute(.DELETE, drain.path, action: "undo-drain", audit: .always) { call throws(AdminError) in
         try await call.applied(.changeTopology(.undrain(NodeID(try call.nodeID()))))
     }
 
-    static let listTenants = AdminRoute(.GET, "/tenants", action: "list-tenants") { call throws(AdminError) in
+    static let listTenants = AdminRoute(.GET, "/tenants", action: "list-tenants", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(await call.tenants())
     }
 

@@ -7,12 +7,15 @@ import NIOHTTP1
 import TextFormats
 
 extension AdminRoute {
-    static let listBuckets = AdminRoute(.GET, "/buckets", action: "list-buckets", parameters: ["after"]) {
+    static let listBuckets = AdminRoute(
+        .GET, "/buckets", action: "list-buckets", audit: .withCredentials, parameters: ["after"]
+    ) {
         call throws(AdminError) in
         AdminJSON.encode(try await call.node.buckets(after: call.query["after"] ?? ""))
     }
 
-    static let bucketInfo = AdminRoute(.GET, "/buckets/{id}/info", action: "bucket-info") { call throws(AdminError) in
+    static let bucketInfo = AdminRoute(.GET, "/buckets/{id}/info", action: "bucket-info", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.bucket(String(call.pathID)))
     }
 }

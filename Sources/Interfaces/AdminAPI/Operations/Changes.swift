@@ -10,7 +10,8 @@ extension AdminRoute {
     private static let waitMillisecondsMax: UInt64 = 30_000
 
     static let changes = AdminRoute(
-        .GET, "/metadata/changes", action: "changes", parameters: ["after", "bucket", "from", "wait_ms"]
+        .GET, "/metadata/changes", action: "changes", audit: .withCredentials,
+        parameters: ["after", "bucket", "from", "wait_ms"]
     ) { call throws(AdminError) in
         let node = try call.node
         if let from = call.query["from"], from != "oldest" { throw .malformed("The parameter 'from' accepts only 'oldest'.") }

@@ -5,29 +5,32 @@ import MetadataState
 import NIOHTTP1
 
 extension AdminRoute {
-    static let listLeases = AdminRoute(.GET, "/leases", action: "list-leases", parameters: ["after"]) {
+    static let listLeases = AdminRoute(.GET, "/leases", action: "list-leases", audit: .withCredentials, parameters: ["after"]) {
         call throws(AdminError) in
         AdminJSON.encode(try await call.node.leases(after: try leaseID(call.query["after"] ?? "0")))
     }
 
-    static let leaseInfo = AdminRoute(.GET, "/leases/{id}", action: "lease-info") { call throws(AdminError) in
+    static let leaseInfo = AdminRoute(.GET, "/leases/{id}", action: "lease-info", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.lease(try leaseID(String(call.pathID))))
     }
 
-    static let revokeLease = AdminRoute(.DELETE, "/leases/{id}", action: "revoke-lease") { call throws(AdminError) in
+    static let revokeLease = AdminRoute(.DELETE, "/leases/{id}", action: "revoke-lease", audit: .always) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.revokeLease(try leaseID(String(call.pathID))))
     }
 
-    static let listReleased = AdminRoute(.GET, "/released", action: "list-released") { call throws(AdminError) in
+    static let listReleased = AdminRoute(.GET, "/released", action: "list-released", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.released())
     }
 
     static let discardReleased = AdminRoute(
-        .POST, "/released/discard", action: "discard-released", hasBody: true,
+        .POST, "/released/discard", action: "discard-released", audit: .always, hasBody: true,
         event: { call, _ in
             guard let request = try? DiscardRequest(call.body) else { return nil }
             let target = "bucket=\(request.bucket.prefix(128)) account=\(request.accountId.prefix(128))"
-            return AuditEvent(action: "discard-released", target: target, isCommand: true)
+            return AuditEvent(action: "discard-released", target: target)
         }
     ) { call throws(AdminError) in
         AdminJSON.encode(try await call.node.discard(try DiscardRequest(call.body)))

@@ -9,7 +9,7 @@ extension AdminRoute {
     /// One member that hangs should not keep the operator waiting.
     private static let reportMillisecondsMax: UInt64 = 10_000
 
-    static let diagnosis = AdminRoute(.GET, "/diagnosis", action: "diagnose", refusesCrossSite: true) {
+    static let diagnosis = AdminRoute(.GET, "/diagnosis", action: "diagnose", audit: .withCredentials, refusesCrossSite: true) {
         call throws(AdminError) in
         let (node, timeout) = (try call.node, min(try call.timeoutMilliseconds(), reportMillisecondsMax))
         let answers = await node.replicated?.reportsOfPeers(timeoutMilliseconds: Int64(timeout)) ?? []

@@ -9,20 +9,21 @@ import S3API
 import TextFormats
 
 extension AdminRoute {
-    static let encryptionStatus = AdminRoute(.GET, "/encryption", action: "encryption-status") { call throws(AdminError) in
+    static let encryptionStatus = AdminRoute(.GET, "/encryption", action: "encryption-status", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.encryptionStatus())
     }
 
     /// Reads the record of every version.
     static let keyUsage = AdminRoute(
-        .GET, "/encryption/usage", action: "key-usage", refusesCrossSite: true
+        .GET, "/encryption/usage", action: "key-usage", audit: .withCredentials, refusesCrossSite: true
     ) { call throws(AdminError) in
         let node = try call.node
         return AdminJSON.encode(try await node.keyUsage(in: node.engine))
     }
 
     static let rewrapKeys = AdminRoute(
-        .POST, "/encryption/rewrap", action: "rewrap-keys", hasBody: true
+        .POST, "/encryption/rewrap", action: "rewrap-keys", audit: .always, hasBody: true
     ) { call throws(AdminError) in
         let after = try RequestFields(call.body, known: ["after"]).textIfAny("after")
         let node = try call.node

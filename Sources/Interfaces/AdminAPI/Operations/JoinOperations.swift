@@ -9,10 +9,10 @@ import TextFormats
 extension AdminRoute {
     /// Not among `all`: a join token allows this and nothing else, and no other credentials allow it.
     package static let join = AdminRoute(
-        .POST, "/join", action: "join", hasBody: true, bodyByteCountMax: 4 << 10,
+        .POST, "/join", action: "join", audit: .always, hasBody: true, bodyByteCountMax: 4 << 10,
         event: { _, answer in
             guard let answer, let node = try? AdminJSON.decode(JoinDocument.self, answer) else { return nil }
-            return AuditEvent(action: "join", target: "node=\(node.id) role=\(node.role) site=\(node.site)", isCommand: true)
+            return AuditEvent(action: "join", target: "node=\(node.id) role=\(node.role) site=\(node.site)")
         }
     ) { call throws(AdminError) in
         guard case .joinToken(_, let hash) = call.caller,
@@ -28,10 +28,10 @@ extension AdminRoute {
     }
 
     static let createToken = AdminRoute(
-        .POST, "/autopilot/tokens", action: "create-token", hasBody: true,
+        .POST, "/autopilot/tokens", action: "create-token", audit: .always, hasBody: true,
         event: { _, answer in
             guard let answer, let token = try? AdminJSON.decode(JoinTokenDocument.self, answer) else { return nil }
-            return AuditEvent(action: "create-token", target: "id=\(token.id) role=\(token.role)", isCommand: true)
+            return AuditEvent(action: "create-token", target: "id=\(token.id) role=\(token.role)")
         }
     ) { call throws(AdminError) in
         let fields = try RequestFields(call.body, known: ["role", "site", "expires_ms", "max_nodes"])
@@ -55,13 +55,15 @@ extension AdminRoute {
         return AdminJSON.encode(document)
     }
 
-    static let listTokens = AdminRoute(.GET, "/autopilot/tokens", action: "list-tokens") { call throws(AdminError) in
+    static let listTokens = AdminRoute(.GET, "/autopilot/tokens", action: "list-tokens", audit: .withCredentials) {
+        call throws(AdminError) in
         let cluster = try call.cluster
         let tokens = await cluster.topology().tokens.filter { !$0.isRevoked }
         return AdminJSON.encode(JoinTokenListDocument(tokens: tokens.map { JoinTokenDocument($0, at: cluster.clusterTime) }))
     }
 
-    static let revokeToken = AdminRoute(.DELETE, "/autopilot/tokens/{id}", action: "revoke-token") { call throws(AdminError) in
+    static let revokeToken = AdminRoute(.DELETE, "/autopilot/tokens/{id}", action: "revoke-token", audit: .always) {
+        call throws(AdminError) in
         guard JoinTokenDocument.isID(call.pathID) else { throw .malformed(JoinTokenDocument.idHint) }
         return try await call.applied(.changeTopology(.revokeToken(id: call.pathID.lowercased())))
     }

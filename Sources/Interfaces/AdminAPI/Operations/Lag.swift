@@ -2,7 +2,7 @@ import AdminDocuments
 import NIOHTTP1
 
 extension AdminRoute {
-    static let lag = AdminRoute(.GET, "/metadata/lag", action: "lag") { call throws(AdminError) in
+    static let lag = AdminRoute(.GET, "/metadata/lag", action: "lag", audit: .withCredentials) { call throws(AdminError) in
         AdminJSON.encode(LagDocument(try await call.cluster.clusterStatus()))
     }
 }

@@ -7,14 +7,17 @@ import ServerSettings
 import TextFormats
 
 extension AdminRoute {
-    static let lifecycle = AdminRoute(.GET, "/lifecycle", action: "lifecycle-status") { call throws(AdminError) in
+    static let lifecycle = AdminRoute(.GET, "/lifecycle", action: "lifecycle-status", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.lifecycle())
     }
 
     static let pauseLifecycle = switchLifecycle("pause", isPaused: true)
     static let resumeLifecycle = switchLifecycle("resume", isPaused: false)
 
-    static let confirmClock = AdminRoute(.POST, "/lifecycle/confirm-clock", action: "confirm-clock", hasBody: true) {
+    static let confirmClock = AdminRoute(
+        .POST, "/lifecycle/confirm-clock", action: "confirm-clock", audit: .always, hasBody: true
+    ) {
         call throws(AdminError) in
         try await call.node.confirmClock(at: try RequestFields(call.body, known: ["time"]).text("time"))
         return AdminJSON.encode(OutcomeDocument.done)
@@ -22,7 +25,8 @@ extension AdminRoute {
 
     /// It needs an empty JSON object, which a form on a web page cannot send.
     private static func switchLifecycle(_ verb: String, isPaused: Bool) -> AdminRoute {
-        AdminRoute(.POST, "/lifecycle/\(verb)", action: "\(verb)-lifecycle", hasBody: true) { call throws(AdminError) in
+        AdminRoute(.POST, "/lifecycle/\(verb)", action: "\(verb)-lifecycle", audit: .always, hasBody: true) {
+            call throws(AdminError) in
             guard (try? RequestFields(call.body, known: [])) != nil else {
                 throw .malformed("The body must be {}: this operation applies to all buckets.")
             }

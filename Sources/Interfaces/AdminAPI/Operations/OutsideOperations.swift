@@ -6,17 +6,18 @@ import NIOHTTP1
 import TextFormats
 
 extension AdminRoute {
-    static let listStores = AdminRoute(.GET, "/stores", action: "list-stores") { call throws(AdminError) in
+    static let listStores = AdminRoute(.GET, "/stores", action: "list-stores", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.stores())
     }
 
-    static let checkStore = AdminRoute(.POST, "/stores/{id}/check", action: "check-store", hasBody: true) {
+    static let checkStore = AdminRoute(.POST, "/stores/{id}/check", action: "check-store", audit: .always, hasBody: true) {
         call throws(AdminError) in
         _ = try RequestFields(call.body, known: [])
         return AdminJSON.encode(try await call.node.check(store: String(call.pathID)))
     }
 
-    static let scrubStore = AdminRoute(.POST, "/stores/{id}/scrub", action: "scrub-store", hasBody: true) {
+    static let scrubStore = AdminRoute(.POST, "/stores/{id}/scrub", action: "scrub-store", audit: .always, hasBody: true) {
         call throws(AdminError) in
         _ = try RequestFields(call.body, known: [])
         return AdminJSON.encode(try await call.node.scrub(store: String(call.pathID)))
@@ -38,16 +39,17 @@ extension AdminRoute {
     }
 
     /// Sends many requests to the stores.
-    static let listClaims = AdminRoute(.GET, "/claims", action: "list-claims", refusesCrossSite: true) {
+    static let listClaims = AdminRoute(.GET, "/claims", action: "list-claims", audit: .withCredentials, refusesCrossSite: true)
+    {
         call throws(AdminError) in
         AdminJSON.encode(try await call.node.claims())
     }
 
     static let dropClaim = AdminRoute(
-        .POST, "/claims/drop", action: "drop-claim", hasBody: true,
+        .POST, "/claims/drop", action: "drop-claim", audit: .always, hasBody: true,
         event: { call, _ in
             guard let name = try? RequestFields(call.body, known: ["name"]).text("name") else { return nil }
-            return AuditEvent(action: "drop-claim", target: "claim=\(name.prefix(128))", isCommand: true)
+            return AuditEvent(action: "drop-claim", target: "claim=\(name.prefix(128))")
         }
     ) { call throws(AdminError) in
         try await call.node.dropClaim(try RequestFields(call.body, known: ["name"]).text("name"))
@@ -64,7 +66,7 @@ extension AdminRoute {
         _ path: String, action: String,
         _ run: @escaping @Sendable (Administrator, String) async throws(AdministrationError) -> Void
     ) -> AdminRoute {
-        AdminRoute(.POST, path, action: action, hasBody: true) { call throws(AdminError) in
+        AdminRoute(.POST, path, action: action, audit: .always, hasBody: true) { call throws(AdminError) in
             _ = try RequestFields(call.body, known: [])
             let administrator = try call.node.administrator
             do throws(AdministrationError) { try await run(administrator, String(call.pathID)) } catch {

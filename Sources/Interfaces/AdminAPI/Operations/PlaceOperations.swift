@@ -5,11 +5,13 @@ import MetadataState
 import NIOHTTP1
 
 extension AdminRoute {
-    static let bucketPlace = AdminRoute(.GET, "/buckets/{id}/place", action: "show-place") { call throws(AdminError) in
+    static let bucketPlace = AdminRoute(.GET, "/buckets/{id}/place", action: "show-place", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.place(of: String(call.pathID)))
     }
 
-    static let defaultPlace = AdminRoute(.GET, "/default-place", action: "show-place") { call throws(AdminError) in
+    static let defaultPlace = AdminRoute(.GET, "/default-place", action: "show-place", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.place(of: nil))
     }
 
@@ -18,12 +20,12 @@ extension AdminRoute {
 
     private static func placing(at path: String, isDefault: Bool) -> AdminRoute {
         AdminRoute(
-            .POST, path, action: "set-place", hasBody: true,
+            .POST, path, action: "set-place", audit: .always, hasBody: true,
             event: { call, _ in
                 guard let change = try? PlaceChange(call.body) else { return nil }
                 let source = change.from.map { " from=\($0.prefix(128))" } ?? ""
                 let target = "in=\(change.place.prefix(128)) move=\(change.move)\(source)"
-                return AuditEvent(action: "set-place", target: target, isCommand: true)
+                return AuditEvent(action: "set-place", target: target)
             }
         ) { call throws(AdminError) in
             let change = try PlaceChange(call.body)

@@ -8,7 +8,7 @@ import TextFormats
 
 extension AdminRoute {
     static let previewLifecycle = AdminRoute(
-        .POST, "/lifecycle/preview", action: "preview-lifecycle", hasBody: true,
+        .POST, "/lifecycle/preview", action: "preview-lifecycle", audit: .withCredentials, hasBody: true,
         // Quoting the rules can double their size.
         bodyByteCountMax: 2 * LifecyclePreviewRequest.rulesByteCountMax,
         event: { call, _ in

@@ -5,12 +5,13 @@ import MetadataState
 import NIOHTTP1
 
 extension AdminRoute {
-    static let listQuotas = AdminRoute(.GET, "/quotas", action: "list-quotas") { call throws(AdminError) in
+    static let listQuotas = AdminRoute(.GET, "/quotas", action: "list-quotas", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try await call.node.quotas())
     }
 
     static let setQuota = AdminRoute(
-        .POST, "/quotas", action: "set-quota", hasBody: true,
+        .POST, "/quotas", action: "set-quota", audit: .always, hasBody: true,
         event: { call, _ in (try? QuotaChange(call.body)).map { AuditEvent($0) } }
     ) { call throws(AdminError) in
         AdminJSON.encode(try await call.node.changeQuota(try QuotaChange(call.body)))
@@ -37,7 +38,7 @@ extension QuotaChange {
 
 extension AuditEvent {
     fileprivate init(_ change: QuotaChange) {
-        self.init(action: "set-quota", target: "\(change.scope.rawValue)=\(change.name.prefix(128))", isCommand: true)
+        self.init(action: "set-quota", target: "\(change.scope.rawValue)=\(change.name.prefix(128))")
         for case (let name, let limit?) in [
             ("max_bytes", change.bytes), ("max_objects", change.objects), ("max_metadata_bytes", change.metadata),
         ] {

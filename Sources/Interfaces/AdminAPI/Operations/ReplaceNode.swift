@@ -5,7 +5,8 @@ import ReplicaCore
 
 extension AdminRoute {
     static let replaceNode = AdminRoute(
-        .POST, "/metadata/nodes/{id}/replace", action: OperatorCommand.Action.replaceNode.rawValue, hasBody: true
+        .POST, "/metadata/nodes/{id}/replace", action: OperatorCommand.Action.replaceNode.rawValue, audit: .always,
+        hasBody: true
     ) {
         call throws(AdminError) in
         let old = try call.nodeID()

@@ -2,7 +2,9 @@ import AdminDocuments
 import NIOHTTP1
 
 extension AdminRoute {
-    static let restore = AdminRoute(.GET, "/metadata/restores", action: "restore-progress", parameters: ["lost_from"]) {
+    static let restore = AdminRoute(
+        .GET, "/metadata/restores", action: "restore-progress", audit: .withCredentials, parameters: ["lost_from"]
+    ) {
         call throws(AdminError) in
         guard let start = Int(call.query["lost_from"] ?? "0"), start >= 0 else {
             throw .malformed("lost_from must be a non-negative integer.")
@@ -17,10 +19,10 @@ extension AdminRoute {
 
     /// Begins; how far it is `GET` tells.
     static let restoreSnapshot = AdminRoute(
-        .POST, "/metadata/restores", action: "restore-snapshot", hasBody: true,
+        .POST, "/metadata/restores", action: "restore-snapshot", audit: .always, hasBody: true,
         event: { call, _ in
             let path = try? RequestFields(call.body, known: ["path", "base", "skip_lost"]).text("path")
-            return path.map { AuditEvent(action: "restore-snapshot", target: "file=\($0.prefix(256))", isCommand: true) }
+            return path.map { AuditEvent(action: "restore-snapshot", target: "file=\($0.prefix(256))") }
         }
     ) { call throws(AdminError) in
         let fields = try RequestFields(call.body, known: ["path", "base", "skip_lost"])

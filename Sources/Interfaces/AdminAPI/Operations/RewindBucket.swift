@@ -9,7 +9,7 @@ import NIOHTTP1
 extension AdminRoute {
     /// A part of a rewind that takes some seconds: whoever asks goes on with the next.
     static let rewindBucket = AdminRoute(
-        .POST, "/buckets/rewind", action: "rewind-bucket", hasBody: true,
+        .POST, "/buckets/rewind", action: "rewind-bucket", audit: .ifCommand, hasBody: true,
         event: { call, _ in (try? RewindRequest(call.body)).map { AuditEvent($0) } }
     ) { call throws(AdminError) in
         AdminJSON.encode(try await call.buckets.rewind(try RewindRequest(call.body)))

@@ -10,7 +10,8 @@ import Replication
 import TextFormats
 
 extension AdminRoute {
-    static let listSites = AdminRoute(.GET, "/sites", action: "list-sites") { call throws(AdminError) in
+    static let listSites = AdminRoute(.GET, "/sites", action: "list-sites", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(SiteListDocument(try await call.cluster.clusterStatus()))
     }
 
@@ -21,13 +22,13 @@ extension AdminRoute {
     }
 
     static let promote = AdminRoute(
-        .POST, "/sites/promote", action: "promote", hasBody: true,
+        .POST, "/sites/promote", action: "promote", audit: .always, hasBody: true,
         event: { call, _ in
             guard let request = try? PromotionRequest(call.body) else { return nil }
             let survivors = request.survivors.map { "\($0)" }.joined(separator: ",").prefix(256)
             let claim = request.withoutClaim == true ? " without_claim=true" : ""
             return AuditEvent(
-                action: "promote", target: "survivors=\(survivors) accept_loss=\(request.acceptLoss)\(claim)", isCommand: true)
+                action: "promote", target: "survivors=\(survivors) accept_loss=\(request.acceptLoss)\(claim)")
         }
     ) { call throws(AdminError) in
         let request = try PromotionRequest(call.body)
@@ -36,7 +37,9 @@ extension AdminRoute {
     }
 
     /// May scan all objects.
-    static let listLost = AdminRoute(.GET, "/sites/lost", action: "list-lost", parameters: ["from"], refusesCrossSite: true) {
+    static let listLost = AdminRoute(
+        .GET, "/sites/lost", action: "list-lost", audit: .withCredentials, parameters: ["from"], refusesCrossSite: true
+    ) {
         call throws(AdminError) in
         guard let engine = call.nodeIfAny?.replicated else { throw .notInCluster }
         guard let skipped = UInt32(call.query["from"] ?? "0") else { throw .malformed("from must be a number.") }

@@ -3,7 +3,7 @@ import NIOHTTP1
 
 extension AdminRoute {
     static let snapshot = AdminRoute(
-        .GET, "/metadata/snapshots", action: "snapshot-progress", parameters: ["lost_from"]
+        .GET, "/metadata/snapshots", action: "snapshot-progress", audit: .withCredentials, parameters: ["lost_from"]
     ) { call throws(AdminError) in
         guard let start = Int(call.query["lost_from"] ?? "0"), start >= 0 else {
             throw .malformed("lost_from must be a non-negative integer.")
@@ -19,7 +19,7 @@ extension AdminRoute {
 
     /// Begins; how far it is `GET` tells.
     static let createSnapshot = AdminRoute(
-        .POST, "/metadata/snapshots", action: "create-snapshot", hasBody: true
+        .POST, "/metadata/snapshots", action: "create-snapshot", audit: .always, hasBody: true
     ) { call throws(AdminError) in
         let fields = try RequestFields(
             call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost", "without_claim", "self_contained"])

@@ -9,10 +9,10 @@ extension AdminRoute {
         _ make: @escaping @Sendable (AdminCall, RequestFields) async throws(AdminError) -> OperatorCommand
     ) -> AdminRoute {
         AdminRoute(
-            .POST, path, action: action, hasBody: true,
+            .POST, path, action: action, audit: .always, hasBody: true,
             event: { call, answer in
                 guard answer != nil, let fields = try? RequestFields(call.body, known: names) else { return nil }
-                return AuditEvent(action: action, target: fields.summary, isCommand: true)
+                return AuditEvent(action: action, target: fields.summary)
             }
         ) { call throws(AdminError) in
             try await call.applied(try await make(call, try RequestFields(call.body, known: names)))

@@ -6,7 +6,9 @@ import ReplicaCore
 
 extension AdminRoute {
     /// In a cluster, it puts an entry into the log.
-    static let verify = AdminRoute(.POST, "/metadata/verify", action: OperatorCommand.Action.verify.rawValue, hasBody: true) {
+    static let verify = AdminRoute(
+        .POST, "/metadata/verify", action: OperatorCommand.Action.verify.rawValue, audit: .always, hasBody: true
+    ) {
         call throws(AdminError) in
         let isDeep = try RequestFields(call.body, known: ["deep"]).flag("deep") ?? false
         if let single = call.nodeIfAny?.single {

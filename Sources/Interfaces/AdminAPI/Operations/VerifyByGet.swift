@@ -3,8 +3,7 @@ import NIOHTTP1
 extension AdminRoute {
     /// How earlier releases of `rustfs-admin` ask for `verify`. It writes to the log, so no foreign web page may cause it.
     static let verifyByGet = AdminRoute(
-        .GET, verify.path, action: verify.action, refusesCrossSite: true,
-        event: { _, _ in AuditEvent(action: verify.action, isCommand: true) },
+        .GET, verify.path, action: verify.action, audit: .always, refusesCrossSite: true,
         perform: { call throws(AdminError) in
             var call = call
             call.body = Array("{}".utf8)

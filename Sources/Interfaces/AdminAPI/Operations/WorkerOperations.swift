@@ -4,7 +4,8 @@ import NIOHTTP1
 package import Telemetry
 
 extension AdminRoute {
-    static let listWorkers = AdminRoute(.GET, "/workers", action: "list-workers") { call throws(AdminError) in
+    static let listWorkers = AdminRoute(.GET, "/workers", action: "list-workers", audit: .withCredentials) {
+        call throws(AdminError) in
         AdminJSON.encode(try call.node.workers())
     }
 }
