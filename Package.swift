@@ -33,6 +33,7 @@ let package = Package(
         module("Sources/Base/Fairness", ["NIOCore"]),
         module("Sources/Base/FileAccess"),
         module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
+        module("Sources/Base/RequestLog", ["Telemetry", "TextFormats", "Logging", "NIOCore"]),
         module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
         module("Sources/Base/ServerSettings", ["Addresses", "SavedFiles", "TextFormats", "Yams"]),
         module("Sources/Base/TLSCertificates", ["SavedFiles", "TextFormats", "Logging", "NIOSSL"]),
@@ -114,7 +115,8 @@ let package = Package(
         module(
             "Sources/Access/Authorization",
             [
-                "AccessPolicy", "Addresses", "Engines", "Fairness", "IAM", "MetadataState", "Telemetry", "TextFormats",
+                "AccessPolicy", "Addresses", "Engines", "Fairness", "IAM", "MetadataState", "RequestLog", "Telemetry",
+                "TextFormats",
                 "Crypto", "Logging", "NIOCore",
             ]),
         module("Sources/Access/IAM", ["AccessPolicy", "TextFormats"]),
@@ -132,7 +134,8 @@ let package = Package(
             [
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
                 "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
-                "PromotionCore", "Raft", "ReplicaCore", "Replication", "S3API", "ServerSettings", "SharedOperations",
+                "PromotionCore", "Raft", "ReplicaCore", "Replication", "RequestLog", "S3API", "ServerSettings",
+                "SharedOperations",
                 "TLSCertificates", "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
@@ -143,15 +146,22 @@ let package = Package(
             "Sources/Interfaces/GRPCAPI",
             [
                 "AccessPolicy", "Authorization", "Encryption", "Engines", "Fairness", "GRPCServer", "HTTP1Server",
-                "MetadataState", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHPACK",
+                "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore",
+                "NIOHPACK",
                 "SwiftProtobuf",
             ]),
         module(
             "Sources/Interfaces/GRPCServer",
-            ["HTTP1Server", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL", "SwiftProtobuf"]),
+            [
+                "HTTP1Server", "RequestLog", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL",
+                "SwiftProtobuf",
+            ]),
         module(
             "Sources/Interfaces/HTTP1Server",
-            ["Addresses", "TLSCertificates", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+            [
+                "Addresses", "RequestLog", "TLSCertificates", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "NIOSSL",
+            ]),
         module(
             "Sources/Interfaces/Migration",
             [
@@ -168,20 +178,22 @@ let package = Package(
             "Sources/Interfaces/S3API",
             [
                 "AccessPolicy", "Addresses", "Authorization", "Checksum", "Encryption", "Engines", "Fairness", "HTTP1Server",
-                "IAM", "MetadataState", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "Metrics",
+                "IAM", "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging",
+                "Metrics",
                 "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/SharedOperations",
             [
                 "AccessPolicy", "Authorization", "BodyIdentity", "Checksum", "Encryption", "Engines", "Fairness",
-                "MetadataState", "TextFormats", "Crypto", "NIOCore", "NIOPosix",
+                "MetadataState", "RequestLog", "TextFormats", "Crypto", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Interfaces/WebConsole",
             [
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "CConsolePages", "Engines",
-                "HTTP1Server", "IAM", "MetadataState", "OpenID", "S3API", "S3Requests", "SharedOperations", "Telemetry",
+                "HTTP1Server", "IAM", "MetadataState", "OpenID", "RequestLog", "S3API", "S3Requests", "SharedOperations",
+                "Telemetry",
                 "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
             ]),
 
@@ -203,7 +215,8 @@ let package = Package(
                 "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
                 "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RustFSMetadata", "S3API", "S3Requests", "SavedFiles",
+                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RequestLog", "RustFSMetadata", "S3API", "S3Requests",
+                "SavedFiles",
                 "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
                 "WebConsole",
                 "ArgumentParser", "Logging",
@@ -239,7 +252,7 @@ let package = Package(
             "Tests/AdminAPITests",
             [
                 "AdminAPI", "AdminDocuments", "HTTP1Server", "LogTestKit", "MetadataState", "Raft", "ReplicaCore",
-                "Telemetry", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
+                "RequestLog", "Telemetry", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
             ]),
         tests("Tests/AdminDocumentsTests", ["AdminDocuments"]),
         tests("Tests/AuthorizationTests", ["AccessPolicy", "Authorization", "Fairness", "MetadataState"]),
@@ -272,13 +285,15 @@ let package = Package(
         tests(
             "Tests/GRPCServerTests",
             [
-                "GRPCServer", "HTTP1Server", "ServerTestKit", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOPosix",
+                "GRPCServer", "HTTP1Server", "RequestLog", "ServerTestKit", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2",
+                "NIOPosix",
                 "NIOSSL", "SwiftProtobuf",
             ]),
         tests(
             "Tests/HTTP1ServerTests",
             [
-                "Addresses", "HTTP1Server", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "Addresses", "HTTP1Server", "RequestLog", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore", "NIOHTTP1",
+                "NIOPosix",
                 "NIOSSL",
             ]),
         tests("Tests/IAMTests", ["AccessPolicy", "IAM"]),
@@ -332,6 +347,7 @@ let package = Package(
                 "KeyValueStore", "LogTestKit", "MetadataState", "PeerTransport", "PromotionCore", "Raft", "RaftStorage",
                 "ReplicaCore", "ReplicaTestKit", "Replication", "Logging", "NIOCore", "NIOPosix",
             ]),
+        tests("Tests/RequestLogTests", ["LogTestKit", "RequestLog", "Logging", "NIOCore"]),
         tests(
             "Tests/RustFSMetadataTests",
             ["Engines", "MetadataState", "RustFSMetadata", "ServerTestKit", "Logging", "NIOCore", "NIOHTTP1"]),
@@ -339,7 +355,8 @@ let package = Package(
             "Tests/S3APITests",
             [
                 "Authorization", "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "HTTP1Server",
-                "LogTestKit", "MetadataState", "ObjectDataStore", "RandomTestKit", "S3API", "SharedOperations", "Telemetry",
+                "LogTestKit", "MetadataState", "ObjectDataStore", "RandomTestKit", "RequestLog", "S3API", "SharedOperations",
+                "Telemetry",
                 "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         tests("Tests/S3RequestsTests", ["Addresses", "Engines", "S3Requests", "ServerTestKit", "NIOCore", "NIOHTTP1"]),

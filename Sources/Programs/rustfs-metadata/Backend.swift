@@ -14,6 +14,7 @@ import NIOPosix
 import Notifications
 import ReplicaCore
 import Replication
+import RequestLog
 import S3API
 import ServerSettings
 import SharedOperations
@@ -55,7 +56,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     ///   - masterSecrets: see `MasterSecrets`.
     init(
         _ engine: Engine, front: (KeyManager) -> Front, _ configuration: ServerConfiguration, masterSecrets: [String],
-        loops: MultiThreadedEventLoopGroup, metrics: PrometheusMetricsFactory, logger: Logger
+        loops: MultiThreadedEventLoopGroup, metrics: PrometheusMetricsFactory, requests: RequestHub, logger: Logger
     ) {
         self.engine = engine
         (engine as? ReplicatedEngine)?.node.report(.check, among: .check)

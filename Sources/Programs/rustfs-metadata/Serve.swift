@@ -3,6 +3,7 @@ import ArgumentParser
 import Foundation
 import Logging
 import Metrics
+import RequestLog
 import RustFSMetadata
 import ServerSettings
 import Telemetry
@@ -84,10 +85,11 @@ struct Serve: AsyncParsableCommand {
         let trail = AuditTrail()
         let logger = bootstrapLogging(loaded.configuration.log, trail)
         let metrics = bootstrapMetrics(restartCount: restart.count)
+        let requests = RequestHub()
         report(loaded, to: logger)
         do {
             try await Server(
-                loaded: loaded, metrics: metrics, trail: trail, logger: logger, restart: restart,
+                loaded: loaded, metrics: metrics, trail: trail, requests: requests, logger: logger, restart: restart,
                 configurationFault: { [self] in faultOfReading(again: loaded.configuration) }
             ).run()
         } catch {

@@ -17,6 +17,7 @@ import NIOPosix
 import Notifications
 import ReplicaCore
 import Replication
+import RequestLog
 import RustFSMetadata
 import S3API
 import S3Requests
@@ -33,6 +34,7 @@ struct Server: Service {
     let loaded: LoadedConfiguration
     let metrics: PrometheusMetricsFactory
     let trail: AuditTrail
+    let requests: RequestHub
     let logger: Logger
     let restart: SelfRestart
     /// See `Recovery`.
@@ -120,7 +122,7 @@ private struct Node: Service {
         func run<Front: ObjectEngine>(front: (KeyManager) -> Front) async throws {
             let backend = Backend(
                 engine, front: front, configuration, masterSecrets: masterSecrets, loops: loops, metrics: server.metrics,
-                logger: logger)
+                requests: server.requests, logger: logger)
             try await ending(with: backend.close) {
                 try await serve(backend, on: loops, peers: try await startPeers())
                 await leave()
