@@ -62,6 +62,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
     @safe @exclusivity(unchecked) private var uncountedByteCount = 0
     /// Passed on and counted; they have not left.
     @safe @exclusivity(unchecked) private(set) var unsentByteCount = 0
+    /// Completes when all of `unsentByteCount` has left.
+    private(set) var lastCountedWrite: EventLoopFuture<Void>?
     /// Passed on since the connection began.
     @safe @exclusivity(unchecked) private(set) var writtenByteCount = 0
     @safe @exclusivity(unchecked) private var isDelivering = false
@@ -254,6 +256,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
         unsentByteCount += byteCount
         client.hold(byteCount)
         let promise = promise ?? context.eventLoop.makePromise()
+        lastCountedWrite = promise.futureResult
         promise.futureResult.assumeIsolated().whenComplete { [client] _ in
             self.unsentByteCount -= byteCount
             client.hold(-byteCount)

@@ -9,12 +9,15 @@ extension HTTPConnection {
         guard findsRoomForHead() else { return park(head) }
         charge(.address)
         isHeadTimed = false
-        guard let head = HTTPRequestHeadFields(head) else {
-            refuse(.malformedRequest)
+        receivedBodyByteCount = 0
+        sentBodyByteCount = 0
+        let decoded = head
+        guard let head = HTTPRequestHeadFields(decoded) else {
+            refuse(.malformedRequest, head: decoded)
             return
         }
         guard head.expectation != .unsupported else {
-            refuse(with: HTTPResponse(status: .expectationFailed, headers: [:]))
+            refuse(with: HTTPResponse(status: .expectationFailed, headers: [:]), head: decoded)
             return
         }
         bodyWindow = HTTPByteWindow(start: loop.now, byteCount: 0)
@@ -46,6 +49,7 @@ extension HTTPConnection {
 
     func receiveBody(_ bytes: ByteBuffer) {
         bodyWindow.byteCount += bytes.readableBytes
+        receivedBodyByteCount &+= UInt64(bytes.readableBytes)
         switch phase {
         case .collecting:
             collect(bytes)
@@ -127,6 +131,8 @@ extension HTTPConnection {
             method: head.method, target: head.target, headers: head.headers, body: body, remoteAddress: remoteAddress,
             isSecure: isSecure, peerCertificate: isSecure ? certificateOfPeer() : nil, eventLoop: loop.eventLoop)
         request.tlsVersion = tlsVersion
+        request.headArrival = headArrival
+        headArrival = nil
         request.room = HTTPRequestRoom(connection: self)
         answer(server.handler.reply(to: request), number: number)
     }
@@ -162,12 +168,13 @@ extension HTTPConnection {
     }
 
     /// Answers what is not a request, and closes.
-    func refuse(_ reason: HTTPProtocolViolation) {
+    func refuse(_ reason: HTTPProtocolViolation, head: HTTPRequestHead? = nil) {
         loop.counters.violations.increment()
-        refuse(with: server.handler.respond(toMalformed: reason))
+        refuse(with: server.handler.respond(toMalformed: reason), head: head, violation: reason)
     }
 
-    func refuse(with response: HTTPResponse) {
+    func refuse(with response: HTTPResponse, head: HTTPRequestHead? = nil, violation: HTTPProtocolViolation? = nil) {
+        reportUnserved(head, violation: violation, response: response)
         exchange.isHead = false
         exchange.isHTTP10 = false
         exchange.keepsAlive = false

@@ -28,7 +28,7 @@ extension HTTPConnection {
             loop.logger.debug("a response was interrupted", metadata: ["error": "\(error)"])
             isWhole = false
         }
-        await onLoop { [isWhole] in self.endStream(isWhole: isWhole, number: number) }
+        await onLoop { [isWhole] in self.endStream(response, isWhole: isWhole, number: number) }
     }
 
     /// Handlers return on the connection's loop unless they left it by means of their own.
@@ -60,13 +60,15 @@ extension HTTPConnection {
     private func keepPromise(_ reply: () -> HTTPReply, number: UInt64) {
         // Also for a client that has left, so that its request is counted. Only a task is not begun for it.
         let reply = reply()
-        if isAnswering(number) { answer(reply, number: number) }
+        if isAnswering(number) { return answer(reply, number: number) }
+        if case .now(let response) = reply { report(response, isComplete: false) }
     }
 
     func respond(_ response: HTTPResponse, number: UInt64) {
-        guard isAnswering(number) else { return }
+        guard isAnswering(number) else { return report(response, isComplete: false) }
         exchange.keepsAlive = keepsAlive(after: response)
         writeWhole(response)
+        report(response, isComplete: true)
         finishResponse()
     }
 
@@ -85,7 +87,10 @@ extension HTTPConnection {
             writeHead(of: response, framing: .length(byteCount), to: &bytes)
         case .bytes(let whole):
             writeHead(of: response, framing: .length(UInt64(whole.readableBytes)), to: &bytes)
-            if !exchange.isHead, response.status.allowsBody { body = whole }
+            if !exchange.isHead, response.status.allowsBody {
+                body = whole
+                sentBodyByteCount = UInt64(whole.readableBytes)
+            }
         case .streamed, .chunked:
             preconditionFailure("streamed responses have a writer")
         }
@@ -100,7 +105,10 @@ extension HTTPConnection {
 
     /// - Returns: whether a body has to be produced.
     private func beginStream(_ response: HTTPResponse, byteCount: UInt64?, number: UInt64) -> Bool {
-        guard isAnswering(number) else { return false }
+        guard isAnswering(number) else {
+            report(response, isComplete: false)
+            return false
+        }
         exchange.keepsAlive = keepsAlive(after: response) && (byteCount != nil || !exchange.isHTTP10)
         let framing: HTTPResponseFraming =
             if let byteCount { .length(byteCount) } else if exchange.isHTTP10 { .close } else { .chunked }
@@ -109,6 +117,7 @@ extension HTTPConnection {
         input.write(head)
         guard !exchange.isHead, response.status.allowsBody else {
             flushSoon()
+            report(response, isComplete: true)
             finishResponse()
             return false
         }
@@ -154,6 +163,7 @@ extension HTTPConnection {
             written.write(chunk: bytes)
         }
         input.write(written)
+        sentBodyByteCount += byteCount
         exchange.writer = writer
         exchange.pieceStart = .now()
         exchange.producedByteCount = 0
@@ -188,17 +198,18 @@ extension HTTPConnection {
         writer(.success(exchange.pieceByteCount))
     }
 
-    private func endStream(isWhole: Bool, number: UInt64) {
-        guard isAnswering(number) else { return }
+    private func endStream(_ response: HTTPResponse, isWhole: Bool, number: UInt64) {
+        guard isAnswering(number) else { return report(response, isComplete: false) }
         guard isWhole, case .body(let remaining) = exchange.response, (remaining ?? 0) == 0 else {
             // The client must see a broken transfer, not a short object.
             closeNow()
-            return
+            return report(response, isComplete: false)
         }
         if remaining == nil, !exchange.isHTTP10 {
             input.write(ByteBuffer(staticString: "0\r\n\r\n"))
         }
         flushSoon()
+        report(response, isComplete: true)
         finishResponse()
     }
 

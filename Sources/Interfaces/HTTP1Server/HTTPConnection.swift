@@ -84,6 +84,11 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     var sendWindow: HTTPByteWindow?
     /// Bytes of the present request's body that were discarded.
     var drainedByteCount = 0
+    /// Of the present request. They are not part of `exchange`, because a handler may finish after the connection has closed.
+    @safe @exclusivity(unchecked) var receivedBodyByteCount: UInt64 = 0
+    @safe @exclusivity(unchecked) var sentBodyByteCount: UInt64 = 0
+    /// Set while the body of `pendingHead` is awaited.
+    @safe @exclusivity(unchecked) var headArrival: NIODeadline?
 
     @safe @exclusivity(unchecked) var isWritable = true
     /// What the budget has been told of, but for bytes on their way out, which `input` counts.
@@ -206,6 +211,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
         let isHandlerAtWork = phase == .responding
         phase = .closed
         input.discard()
+        if pendingHead != nil || parked != nil { reportUnserved(parked?.head) }
         forgetPending()
         let ended = exchange
         exchange = HTTPExchange()
@@ -270,6 +276,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
             isHeadTimed = true
             deadline = loop.deadline(after: server.timeouts.head)
         }
+        if phase == .collecting, headArrival == nil { headArrival = .now() }
         exchange.body?.wakeReader(limits: server.limits)
         countHeld()
         readIfWanted()

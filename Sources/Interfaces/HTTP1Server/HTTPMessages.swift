@@ -18,6 +18,8 @@ package struct HTTPRequest: Sendable {
     package var eventLoop: any EventLoop
     /// Nil: the request has not come from a server.
     package var room: HTTPRequestRoom?
+    /// When the head arrived, if the server then had to wait for a collected body.
+    package var headArrival: NIODeadline?
 
     package init(
         method: HTTPMethod, target: String, headers: HTTPHeaders, body: HTTPRequestBody,
@@ -69,6 +71,7 @@ package struct HTTPResponse: Sendable {
     package var body: HTTPResponseBody
     /// Close the connection after this response.
     package var closesConnection: Bool
+    package var observer: (any HTTPResponseObserver)?
 
     package init(
         status: HTTPResponseStatus, headers: HTTPResponseHeaders, body: HTTPResponseBody = .none, closesConnection: Bool = false
@@ -159,6 +162,8 @@ package protocol HTTPRequestHandler: Sendable {
     func reply(to request: HTTPRequest) -> HTTPReply
     /// The connection's next bytes are not HTTP, or break a limit (`431`, `414`, `400`, `408`…): the response to close it with.
     func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse
+    /// Tells of a request for which `reply(to:)` is never called.
+    func note(_ unserved: HTTPUnservedRequest)
 }
 
 /// Why the server itself refuses what arrives.
