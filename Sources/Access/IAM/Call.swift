@@ -4,7 +4,7 @@ extension IAMDirectory {
     /// Decides a request. Nothing happens until the changes of the outcome are written, which must be refused if the records
     /// are no longer those of this directory.
     package func perform(_ request: IAMRequest) throws(IAMError) -> IAMOutcome {
-        guard let (action, route) = Route.all[request.action] else {
+        guard let (action, route, _) = Route.all[request.action] else {
             throw IAMError("InvalidAction", 400, "Could not find operation \(request.action)")
         }
         let caller = request.caller

@@ -53,17 +53,12 @@ package struct IAMRequest {
 /// For a log of who changed what.
 extension IAMRequest {
     /// Whether the action neither changes anything nor gives anybody credentials.
-    package static func isReading(_ action: String) -> Bool {
-        guard let known = Route.all[action]?.action, known != .getSessionToken, known != .getFederationToken else {
-            return false
-        }
-        return ["Get", "List", "Simulate"].contains(where: action.hasPrefix)
-    }
+    package static func isReading(_ action: String) -> Bool { Route.all[action]?.isAudited == false }
 
     /// What a call is about, like `UserName=alice PolicyArn=arn:…`: nothing secret, and of each value 128 characters at most.
     /// Parameters that the action does not have are left out, because a client may add any.
     package static func subject(of action: String, parameter: (_ name: String) -> String?) -> String {
-        guard let (action, route) = Route.all[action] else { return "" }
+        guard let (action, route, _) = Route.all[action] else { return "" }
         let names = route.subject + Route.objects.filter { $0.actions.contains(action) }.map(\.parameter)
         return names.compactMap { name in parameter(name).map { "\(name)=\(Substring($0.unicodeScalars.prefix(128)))" } }
             .joined(separator: " ")

@@ -44,6 +44,18 @@ package struct S3Identity: Sendable, Hashable {
         return caller.lastingRecordKey ?? LeaseRecord.guestsOfRoot
     }
 
+    /// For logs: the name of a user, `role/session`, or the account's name for its root user.
+    package var userName: String {
+        guard let principal = recorded?.caller.principal, principal.kind != .root, let arn = principal.arn else {
+            return owner.displayName
+        }
+        let path = arn.utf8.split(separator: UInt8(ascii: "/"))
+        // The caller chooses the name of a session, so that name alone could pass for a user's.
+        return path.suffix(principal.kind == .user ? 1 : 2).map { part in
+            String(decoding: part.split(separator: UInt8(ascii: ":")).last ?? part, as: UTF8.self)
+        }.joined(separator: "/")
+    }
+
     /// As policies see the caller.
     package var principal: Principal {
         if let recorded { return recorded.caller.principal }

@@ -46,6 +46,10 @@ package struct ClientRequest: Sendable {
     var knowsProtection = false
     /// Whether the bucket that it creates is to have object lock.
     package var enablesLock = false
+    /// Whether it asks to bypass governance retention. Its caller may lack the right to.
+    package var bypassesGovernance = false
+    /// Whether a copy drops the tags of its source.
+    package var replacesTags = false
     /// The tags of the object that it creates, or nil if it does not mention tags.
     package var objectTags: [ResourceTag]?
     /// Those that it gives to its bucket, for conditions; nil: its document has not been read.

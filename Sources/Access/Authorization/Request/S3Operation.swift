@@ -35,180 +35,212 @@ package enum S3Operation: Sendable, CaseIterable {
     /// The table of operations. A row holds only constants, so reading it does not allocate.
     package var row: Row {
         switch self {
-        case .listBuckets: Row("ListBuckets", .service(.get), .listAllMyBuckets, body: .none, traits: .tellsRegion)
-        case .createBucket: Row("CreateBucket", .bucket(.put), .createBucket, body: .document, traits: .takesACL)
-        case .headBucket: Row("HeadBucket", .bucket(.head), .listBucket, body: .none)
-        case .deleteBucket: Row("DeleteBucket", .bucket(.delete), .deleteBucket, body: .none)
+        case .listBuckets:
+            Row("ListBuckets", .service(.get), .listAllMyBuckets, body: .none, audit: .never, traits: .tellsRegion)
+        case .createBucket:
+            Row("CreateBucket", .bucket(.put), .createBucket, body: .document, audit: .ifGranting, traits: .takesACL)
+        case .headBucket: Row("HeadBucket", .bucket(.head), .listBucket, body: .none, audit: .never)
+        case .deleteBucket: Row("DeleteBucket", .bucket(.delete), .deleteBucket, body: .none, audit: .always)
         case .getBucketLocation:
-            Row("GetBucketLocation", .bucket(.get, "location"), .getBucketLocation, body: .none, traits: .tellsRegion)
-        case .getBucketVersioning: Row("GetBucketVersioning", .bucket(.get, "versioning"), .getBucketVersioning, body: .none)
+            Row(
+                "GetBucketLocation", .bucket(.get, "location"), .getBucketLocation, body: .none, audit: .never,
+                traits: .tellsRegion)
+        case .getBucketVersioning:
+            Row("GetBucketVersioning", .bucket(.get, "versioning"), .getBucketVersioning, body: .none, audit: .never)
         case .putBucketVersioning:
-            Row("PutBucketVersioning", .bucket(.put, "versioning"), .putBucketVersioning, body: .document)
-        case .getBucketTagging: Row("GetBucketTagging", .bucket(.get, "tagging"), .getBucketTagging, body: .none)
-        case .putBucketTagging: Row("PutBucketTagging", .bucket(.put, "tagging"), .putBucketTagging, body: .document)
-        case .deleteBucketTagging: Row("DeleteBucketTagging", .bucket(.delete, "tagging"), .putBucketTagging, body: .none)
-        case .listTagsForResource: Row("ListTagsForResource", .bucket(.get), .listTagsForResource, body: .none)
-        case .tagResource: Row("TagResource", .bucket(.post), .tagResource, body: .document)
-        case .untagResource: Row("UntagResource", .bucket(.delete), .untagResource, body: .none)
-        case .getBucketPolicy: Row("GetBucketPolicy", .bucket(.get, "policy"), .getBucketPolicy, body: .none)
+            Row("PutBucketVersioning", .bucket(.put, "versioning"), .putBucketVersioning, body: .document, audit: .always)
+        case .getBucketTagging: Row("GetBucketTagging", .bucket(.get, "tagging"), .getBucketTagging, body: .none, audit: .never)
+        case .putBucketTagging:
+            Row("PutBucketTagging", .bucket(.put, "tagging"), .putBucketTagging, body: .document, audit: .always)
+        case .deleteBucketTagging:
+            Row("DeleteBucketTagging", .bucket(.delete, "tagging"), .putBucketTagging, body: .none, audit: .always)
+        case .listTagsForResource: Row("ListTagsForResource", .bucket(.get), .listTagsForResource, body: .none, audit: .never)
+        case .tagResource: Row("TagResource", .bucket(.post), .tagResource, body: .document, audit: .always)
+        case .untagResource: Row("UntagResource", .bucket(.delete), .untagResource, body: .none, audit: .always)
+        case .getBucketPolicy: Row("GetBucketPolicy", .bucket(.get, "policy"), .getBucketPolicy, body: .none, audit: .never)
         case .putBucketPolicy:
-            Row("PutBucketPolicy", .bucket(.put, "policy"), .putBucketPolicy, body: .document, traits: .changesAccess)
+            Row("PutBucketPolicy", .bucket(.put, "policy"), .putBucketPolicy, body: .document, audit: .always)
         case .deleteBucketPolicy:
-            Row("DeleteBucketPolicy", .bucket(.delete, "policy"), .deleteBucketPolicy, body: .none, traits: .changesAccess)
+            Row("DeleteBucketPolicy", .bucket(.delete, "policy"), .deleteBucketPolicy, body: .none, audit: .always)
         case .getBucketPolicyStatus:
-            Row("GetBucketPolicyStatus", .bucket(.get, "policyStatus"), .getBucketPolicyStatus, body: .none)
-        case .getBucketCors: Row("GetBucketCors", .bucket(.get, "cors"), .getBucketCORS, body: .none)
+            Row("GetBucketPolicyStatus", .bucket(.get, "policyStatus"), .getBucketPolicyStatus, body: .none, audit: .never)
+        case .getBucketCors: Row("GetBucketCors", .bucket(.get, "cors"), .getBucketCORS, body: .none, audit: .never)
         case .putBucketCors:
-            Row("PutBucketCors", .bucket(.put, "cors"), .putBucketCORS, body: .document, traits: .changesAccess)
+            Row("PutBucketCors", .bucket(.put, "cors"), .putBucketCORS, body: .document, audit: .always)
         case .deleteBucketCors:
-            Row("DeleteBucketCors", .bucket(.delete, "cors"), .putBucketCORS, body: .none, traits: .changesAccess)
+            Row("DeleteBucketCors", .bucket(.delete, "cors"), .putBucketCORS, body: .none, audit: .always)
         case .getPublicAccessBlock:
             Row(
                 "GetPublicAccessBlock", .bucket(.get, "publicAccessBlock"), .getBucketPublicAccessBlock,
-                ofAccount: .getAccountPublicAccessBlock, body: .none)
+                ofAccount: .getAccountPublicAccessBlock, body: .none, audit: .never)
         case .putPublicAccessBlock:
             Row(
                 "PutPublicAccessBlock", .bucket(.put, "publicAccessBlock"), .putBucketPublicAccessBlock,
-                ofAccount: .putAccountPublicAccessBlock, body: .document, traits: .changesAccess)
+                ofAccount: .putAccountPublicAccessBlock, body: .document, audit: .always)
         case .deletePublicAccessBlock:
             Row(
                 "DeletePublicAccessBlock", .bucket(.delete, "publicAccessBlock"), .putBucketPublicAccessBlock,
-                ofAccount: .putAccountPublicAccessBlock, body: .none, traits: .changesAccess)
+                ofAccount: .putAccountPublicAccessBlock, body: .none, audit: .always)
         case .getBucketOwnershipControls:
-            Row("GetBucketOwnershipControls", .bucket(.get, "ownershipControls"), .getBucketOwnershipControls, body: .none)
+            Row(
+                "GetBucketOwnershipControls", .bucket(.get, "ownershipControls"), .getBucketOwnershipControls, body: .none,
+                audit: .never)
         case .putBucketOwnershipControls:
             Row(
                 "PutBucketOwnershipControls", .bucket(.put, "ownershipControls"), .putBucketOwnershipControls, body: .document,
-                traits: .changesAccess)
+                audit: .always)
         case .deleteBucketOwnershipControls:
             Row(
                 "DeleteBucketOwnershipControls", .bucket(.delete, "ownershipControls"), .putBucketOwnershipControls,
-                body: .none, traits: .changesAccess)
-        case .getBucketACL: Row("GetBucketAcl", .bucket(.get, "acl"), .getBucketAcl, body: .none)
+                body: .none, audit: .always)
+        case .getBucketACL: Row("GetBucketAcl", .bucket(.get, "acl"), .getBucketAcl, body: .none, audit: .never)
         case .putBucketACL:
-            Row("PutBucketAcl", .bucket(.put, "acl"), .putBucketAcl, body: .document, traits: [.changesAccess, .takesACL])
+            Row("PutBucketAcl", .bucket(.put, "acl"), .putBucketAcl, body: .document, audit: .always, traits: .takesACL)
         case .getObjectACL:
             Row(
                 "GetObjectAcl", .object(.get, "acl"), .getObjectAcl, ofVersion: .getObjectVersionAcl, body: .none,
-                traits: .asksObject)
+                audit: .never, traits: .asksObject)
         case .putObjectACL:
             Row(
                 "PutObjectAcl", .object(.put, "acl"), .putObjectAcl, ofVersion: .putObjectVersionAcl, body: .document,
-                traits: [.asksObject, .changesAccess, .takesACL])
+                audit: .always, traits: [.asksObject, .takesACL])
         case .getBucketLifecycle:
-            Row("GetBucketLifecycleConfiguration", .bucket(.get, "lifecycle"), .getLifecycleConfiguration, body: .none)
+            Row(
+                "GetBucketLifecycleConfiguration", .bucket(.get, "lifecycle"), .getLifecycleConfiguration, body: .none,
+                audit: .never)
         case .putBucketLifecycle:
             Row(
                 "PutBucketLifecycleConfiguration", .bucket(.put, "lifecycle"), .putLifecycleConfiguration, body: .document,
-                traits: .changesAccess)
+                audit: .always)
         case .deleteBucketLifecycle:
-            Row(
-                "DeleteBucketLifecycle", .bucket(.delete, "lifecycle"), .putLifecycleConfiguration, body: .none,
-                traits: .changesAccess)
+            Row("DeleteBucketLifecycle", .bucket(.delete, "lifecycle"), .putLifecycleConfiguration, body: .none, audit: .always)
         case .getBucketEncryption:
-            Row("GetBucketEncryption", .bucket(.get, "encryption"), .getEncryptionConfiguration, body: .none)
+            Row("GetBucketEncryption", .bucket(.get, "encryption"), .getEncryptionConfiguration, body: .none, audit: .never)
         case .putBucketEncryption:
             Row(
-                "PutBucketEncryption", .bucket(.put, "encryption"), .putEncryptionConfiguration, body: .document,
-                traits: .changesAccess)
+                "PutBucketEncryption", .bucket(.put, "encryption"), .putEncryptionConfiguration, body: .document, audit: .always
+            )
         case .deleteBucketEncryption:
             Row(
                 "DeleteBucketEncryption", .bucket(.delete, "encryption"), .putEncryptionConfiguration, body: .none,
-                traits: .changesAccess)
+                audit: .always)
         case .getObjectLockConfiguration:
-            Row("GetObjectLockConfiguration", .bucket(.get, "object-lock"), .getBucketObjectLockConfiguration, body: .none)
+            Row(
+                "GetObjectLockConfiguration", .bucket(.get, "object-lock"), .getBucketObjectLockConfiguration, body: .none,
+                audit: .never)
         case .putObjectLockConfiguration:
             Row(
                 "PutObjectLockConfiguration", .bucket(.put, "object-lock"), .putBucketObjectLockConfiguration, body: .document,
-                traits: .changesAccess)
+                audit: .always)
         case .getObjectRetention:
-            Row("GetObjectRetention", .object(.get, "retention"), .getObjectRetention, body: .none, traits: .asksObject)
+            Row(
+                "GetObjectRetention", .object(.get, "retention"), .getObjectRetention, body: .none, audit: .never,
+                traits: .asksObject)
         case .putObjectRetention:
             Row(
-                "PutObjectRetention", .object(.put, "retention"), .putObjectRetention, body: .document,
+                "PutObjectRetention", .object(.put, "retention"), .putObjectRetention, body: .document, audit: .always,
                 traits: .learnsProtection)
         case .getObjectLegalHold:
-            Row("GetObjectLegalHold", .object(.get, "legal-hold"), .getObjectLegalHold, body: .none, traits: .asksObject)
+            Row(
+                "GetObjectLegalHold", .object(.get, "legal-hold"), .getObjectLegalHold, body: .none, audit: .never,
+                traits: .asksObject)
         case .putObjectLegalHold:
             Row(
-                "PutObjectLegalHold", .object(.put, "legal-hold"), .putObjectLegalHold, body: .document,
-                traits: [.learnsProtection, .changesAccess])
+                "PutObjectLegalHold", .object(.put, "legal-hold"), .putObjectLegalHold, body: .document, audit: .always,
+                traits: .learnsProtection)
         case .getBucketNotification:
-            Row("GetBucketNotificationConfiguration", .bucket(.get, "notification"), .getBucketNotification, body: .none)
+            Row(
+                "GetBucketNotificationConfiguration", .bucket(.get, "notification"), .getBucketNotification, body: .none,
+                audit: .never)
         case .putBucketNotification:
-            Row("PutBucketNotificationConfiguration", .bucket(.put, "notification"), .putBucketNotification, body: .document)
+            Row(
+                "PutBucketNotificationConfiguration", .bucket(.put, "notification"), .putBucketNotification, body: .document,
+                audit: .always)
         case .listenBucketNotification:
             Row(
                 "ListenBucketNotification", .bucket(.get), .listenBucketNotification, ofAccount: .listenNotification,
-                body: .none)
+                body: .none, audit: .never)
         case .listObjects:
             Row(
-                "ListObjects", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none,
+                "ListObjects", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none, audit: .never,
                 traits: [.isListing, .looksBack])
         case .listObjectsV2:
             Row(
-                "ListObjectsV2", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none,
+                "ListObjectsV2", .bucket(.get), .listBucket, ofVersion: .listBucketVersions, body: .none, audit: .never,
                 traits: [.isListing, .looksBack])
         case .listObjectVersions:
-            Row("ListObjectVersions", .bucket(.get, "versions"), .listBucketVersions, body: .none, traits: .isListing)
+            Row(
+                "ListObjectVersions", .bucket(.get, "versions"), .listBucketVersions, body: .none, audit: .never,
+                traits: .isListing)
         case .listMultipartUploads:
-            Row("ListMultipartUploads", .bucket(.get, "uploads"), .listBucketMultipartUploads, body: .none, traits: .isListing)
+            Row(
+                "ListMultipartUploads", .bucket(.get, "uploads"), .listBucketMultipartUploads, body: .none, audit: .never,
+                traits: .isListing)
         case .putObject:
-            Row("PutObject", .object(.put), .putObject, body: .object, traits: [.takesObjectACL, .comparesTag, .createsObject])
-        case .postObject: Row("PostObject", .object(.post), .putObject, body: .object, traits: .createsObject)
+            Row(
+                "PutObject", .object(.put), .putObject, body: .object, audit: .ifGranting,
+                traits: [.takesObjectACL, .comparesTag, .createsObject])
+        case .postObject:
+            Row("PostObject", .object(.post), .putObject, body: .object, audit: .ifGranting, traits: .createsObject)
         case .getObject:
             Row(
-                "GetObject", .object(.get), .getObject, ofVersion: .getObjectVersion, body: .none,
+                "GetObject", .object(.get), .getObject, ofVersion: .getObjectVersion, body: .none, audit: .never,
                 traits: [.asksObject, .looksBack])
         case .headObject:
             Row(
-                "HeadObject", .object(.head), .getObject, ofVersion: .getObjectVersion, body: .none,
+                "HeadObject", .object(.head), .getObject, ofVersion: .getObjectVersion, body: .none, audit: .never,
                 traits: [.asksObject, .looksBack])
         case .getObjectAttributes:
             Row(
                 "GetObjectAttributes", .object(.get, "attributes"), .getObjectAttributes,
-                ofVersion: .getObjectVersionAttributes, body: .none, traits: .asksObject)
+                ofVersion: .getObjectVersionAttributes, body: .none, audit: .never, traits: .asksObject)
         case .deleteObject:
             Row(
                 "DeleteObject", .object(.delete), .deleteObject, ofVersion: .deleteObjectVersion, body: .none,
-                traits: .comparesTag)
-        case .deleteObjects: Row("DeleteObjects", .bucket(.post, "delete"), nil, body: .document)
+                audit: .ifBypassing, traits: .comparesTag)
+        case .deleteObjects: Row("DeleteObjects", .bucket(.post, "delete"), nil, body: .document, audit: .always)
         case .copyObject:
-            Row("CopyObject", .object(.put), .putObject, body: .none, traits: [.takesObjectACL, .comparesTag, .createsObject])
+            Row(
+                "CopyObject", .object(.put), .putObject, body: .none, audit: .ifGranting,
+                traits: [.takesObjectACL, .comparesTag, .createsObject])
         case .renameObject:
             Row(
-                "RenameObject", .object(.put, "renameObject"), .putObject, body: .none,
+                "RenameObject", .object(.put, "renameObject"), .putObject, body: .none, audit: .never,
                 traits: [.comparesTag, .createsObject, .learnsProtection])
         case .getObjectTagging:
             Row(
                 "GetObjectTagging", .object(.get, "tagging"), .getObjectTagging, ofVersion: .getObjectVersionTagging,
-                body: .none, traits: [.comparesTag, .asksObject])
+                body: .none, audit: .never, traits: [.comparesTag, .asksObject])
         case .putObjectTagging:
             Row(
                 "PutObjectTagging", .object(.put, "tagging"), .putObjectTagging, ofVersion: .putObjectVersionTagging,
-                body: .document, traits: [.comparesTag, .asksObject])
+                body: .document, audit: .always, traits: [.comparesTag, .asksObject])
         case .deleteObjectTagging:
             Row(
                 "DeleteObjectTagging", .object(.delete, "tagging"), .deleteObjectTagging,
-                ofVersion: .deleteObjectVersionTagging, body: .none, traits: [.comparesTag, .asksObject])
+                ofVersion: .deleteObjectVersionTagging, body: .none, audit: .always, traits: [.comparesTag, .asksObject])
         case .createMultipartUpload:
-            Row("CreateMultipartUpload", .object(.post, "uploads"), .putObject, body: .none, traits: .takesObjectACL)
+            Row(
+                "CreateMultipartUpload", .object(.post, "uploads"), .putObject, body: .none, audit: .ifGranting,
+                traits: .takesObjectACL)
         case .uploadPart:
             Row(
-                "UploadPart", .object(.put, "uploadId", with: "partNumber"), .putObject, body: .object,
+                "UploadPart", .object(.put, "uploadId", with: "partNumber"), .putObject, body: .object, audit: .never,
                 traits: .learnsProtection)
-        case .uploadPartCopy: Row("UploadPartCopy", .object(.put), .putObject, body: .none, traits: .learnsProtection)
+        case .uploadPartCopy:
+            Row("UploadPartCopy", .object(.put), .putObject, body: .none, audit: .never, traits: .learnsProtection)
         case .completeMultipartUpload:
             Row(
-                "CompleteMultipartUpload", .object(.post, "uploadId"), .putObject, body: .document,
+                "CompleteMultipartUpload", .object(.post, "uploadId"), .putObject, body: .document, audit: .never,
                 traits: [.comparesTag, .createsObject, .learnsProtection])
         case .abortMultipartUpload:
-            Row("AbortMultipartUpload", .object(.delete, "uploadId"), .abortMultipartUpload, body: .none)
-        case .listParts: Row("ListParts", .object(.get, "uploadId"), .listMultipartUploadParts, body: .none)
-        case .listReleasedBodies: Row("ListReleasedBodies", nil, .readReleasedBodies, body: .none)
-        case .acknowledgeReleasedBodies: Row("AcknowledgeReleasedBodies", nil, .acknowledgeReleasedBodies, body: .none)
-        case .absentFeature: Row("AbsentFeature", nil, .listBucket, body: .document)
-        case .notImplemented: Row("NotImplemented", nil, nil, body: .none)
+            Row("AbortMultipartUpload", .object(.delete, "uploadId"), .abortMultipartUpload, body: .none, audit: .never)
+        case .listParts: Row("ListParts", .object(.get, "uploadId"), .listMultipartUploadParts, body: .none, audit: .never)
+        case .listReleasedBodies: Row("ListReleasedBodies", nil, .readReleasedBodies, body: .none, audit: .never)
+        case .acknowledgeReleasedBodies:
+            Row("AcknowledgeReleasedBodies", nil, .acknowledgeReleasedBodies, body: .none, audit: .never)
+        case .absentFeature: Row("AbsentFeature", nil, .listBucket, body: .document, audit: .never)
+        case .notImplemented: Row("NotImplemented", nil, nil, body: .none, audit: .never)
         }
     }
 
@@ -244,14 +276,16 @@ extension S3Operation {
         /// Replaces `action` when the request names no bucket and so applies to the caller's account.
         package let accountAction: Action?
         package let body: BodyKind
+        /// It has no default, so that nobody adds an operation without deciding.
+        package let audit: AuditRule
         package let traits: Traits
 
         @inline(__always)
         fileprivate init(
             _ name: String, _ route: Route?, _ action: Action?, ofVersion: Action? = nil, ofAccount: Action? = nil,
-            body: BodyKind, traits: Traits = []
+            body: BodyKind, audit: AuditRule, traits: Traits = []
         ) {
-            (self.name, self.route, self.body, self.traits) = (name, route, body, traits)
+            (self.name, self.route, self.body, self.audit, self.traits) = (name, route, body, audit, traits)
             (self.action, versionAction, accountAction) = (action, ofVersion, ofAccount)
         }
     }
@@ -308,15 +342,13 @@ extension S3Operation {
         package static let createsObject = Traits(rawValue: 1 << 3)
         /// Its handler asks for a second decision once it has found the object that the request names.
         package static let asksObject = Traits(rawValue: 1 << 4)
-        /// It changes who may do what, or how data is protected, so the audit log records it.
-        package static let changesAccess = Traits(rawValue: 1 << 5)
         /// It takes a prefix, a delimiter and a limit. HeadBucket has the action of a listing, but ignores them.
-        package static let isListing = Traits(rawValue: 1 << 6)
+        package static let isListing = Traits(rawValue: 1 << 5)
         /// It can read a bucket as it was at an earlier moment.
-        package static let looksBack = Traits(rawValue: 1 << 7)
+        package static let looksBack = Traits(rawValue: 1 << 6)
         /// Clients that do not know the region call it, signed for whatever region they have.
-        package static let tellsRegion = Traits(rawValue: 1 << 8)
+        package static let tellsRegion = Traits(rawValue: 1 << 7)
         /// The lock or the encryption that policies ask for is in its document, upload or source. Its handler decides again.
-        package static let learnsProtection = Traits(rawValue: 1 << 9)
+        package static let learnsProtection = Traits(rawValue: 1 << 8)
     }
 }

@@ -38,9 +38,13 @@ extension ClientRequest {
             case 17 where ASCIICase.equal(name, "x-amz-copy-source"):
                 guard value == headers.first(name: name), let source = try? CopySource(header: value) else { break }
                 add(.copySource, "\(source.bucket)/\(String(decoding: source.key, as: UTF8.self))")
+            case 23 where ASCIICase.equal(name, "x-amz-tagging-directive"):
+                if operation == .copyObject, value == "REPLACE" { replacesTags = true }
             case 27 where ASCIICase.equal(name, "x-amz-expected-bucket-owner"): expectedOwner = expectedOwner ?? value
             case 32 where ASCIICase.equal(name, "x-amz-bucket-object-lock-enabled"):
                 enablesLock = ASCIICase.equal(value, "true")
+            case 33 where ASCIICase.equal(name, "x-amz-bypass-governance-retention"):
+                if ASCIICase.equal(value, "true") { bypassesGovernance = true }
             case _ where ASCIICase.hasPrefix(name, "x-amz-"):
                 if ASCIICase.hasPrefix(name, "x-amz-server-side-encryption") || ASCIICase.hasPrefix(name, "x-amz-object-lock-")
                     || ASCIICase.equal(name, "x-amz-rustfs-last-modified")

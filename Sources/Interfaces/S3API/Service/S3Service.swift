@@ -340,7 +340,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             call.endTurn(isTimed: isTimed)
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(call.routed?.metricsName, status: response.status, error: nil, since: call.begin)
-            if let operation = call.routed?.operation, operation.has(.changesAccess) {
+            if let operation = call.routed?.operation, operation.row.audit == .always {
                 authority.audit.write(operation, call.request, requestID: call.requestID)
             }
             return response

@@ -1,0 +1,133 @@
+import AccessPolicy
+import Addresses
+package import Logging
+package import NIOCore
+import Telemetry
+
+/// How an audited request ended.
+package enum AuditResult: Sendable, Hashable {
+    case done
+    case failed(code: String)
+    /// The change may have been made, or may still be.
+    case unknown(code: String)
+
+    package init(_ error: S3Error?) {
+        guard let error else {
+            self = .done
+            return
+        }
+        self =
+            error.isOutcomeUnknown || error.status == .internalServerError
+            ? .unknown(code: error.code) : .failed(code: error.code)
+    }
+
+    package var text: String {
+        switch self {
+        case .done: "done"
+        case .failed(let code), .unknown(let code): code
+        }
+    }
+
+    /// Anybody can fail without a key, and so could fill the log.
+    package func isRecorded(for identity: S3Identity) -> Bool {
+        if case .failed = self { !identity.isAnonymous } else { true }
+    }
+
+    package func message(done: String, attempt: String) -> Logger.Message {
+        switch self {
+        case .done: "\(done)"
+        case .failed: "\(attempt) failed"
+        case .unknown: "\(attempt) may have happened"
+        }
+    }
+}
+
+/// The lines of the operations that their `AuditRule` selects. No rate limit applies to them.
+extension AuditLog {
+    /// One key of a batch.
+    package struct Deletion: Sendable {
+        let key: String
+        let version: String?
+        let result: AuditResult
+
+        package init(key: String, version: String?, result: AuditResult) {
+            (self.key, self.version, self.result) = (key, version, result)
+        }
+    }
+
+    /// A list of keys continues on a new line after this many bytes, because Docker splits lines at 16 KiB.
+    private static let listByteCount = 4 << 10
+    /// No valid key or name is longer.
+    private static let valueByteCountMax = 1024
+
+    /// The fields that say who has asked.
+    package static func fields(action: String, by identity: S3Identity, from address: SocketAddress?, requestID: String)
+        -> Logger.Metadata
+    {
+        [
+            "action": .string(action), "by": .string(identity.principal.arn ?? "anonymous"), "user": .string(identity.userName),
+            "access_key": .string(identity.accessKey), "from": "\(NetworkAddress.text(address))",
+            "request-id": .string(requestID),
+        ]
+    }
+
+    package func write(
+        _ interface: String, action: String, _ facts: ClientRequest, requestID: String, result: AuditResult,
+        _ more: Logger.Metadata = [:]
+    ) {
+        guard result.isRecorded(for: facts.identity) else { return }
+        var metadata = Self.fields(action: action, facts, requestID: requestID, result: result)
+        if !facts.key.isEmpty { metadata["key"] = Self.value(facts.key) }
+        if !facts.key.isEmpty, let version = facts.versionText { metadata["version"] = Self.value(version.utf8) }
+        if let list = facts.options[.accessControlList] { metadata["acl"] = Self.value(list.utf8) }
+        logger.audit(
+            result.message(done: "\(interface) access changed", attempt: "\(interface) access change"),
+            metadata: metadata.merging(more) { $1 })
+    }
+
+    /// Lists the keys of a batch by their results, as `key` or `key?versionId=…` with spaces between them.
+    package func write(_ interface: String, action: String, deletions: [Deletion], _ facts: ClientRequest, requestID: String) {
+        for (result, group) in Dictionary(grouping: deletions, by: \.result) where result.isRecorded(for: facts.identity) {
+            var metadata = Self.fields(action: action, facts, requestID: requestID, result: result)
+            var list: [UInt8] = []
+            for (position, deletion) in group.enumerated() {
+                if !list.isEmpty { list.append(UInt8(ascii: " ")) }
+                Self.append(deletion.key, to: &list)
+                if let version = deletion.version {
+                    list += "?versionId=".utf8
+                    Self.append(version, to: &list)
+                }
+                guard list.count >= Self.listByteCount || position == group.count - 1 else { continue }
+                metadata["objects"] = .string(String(decoding: list, as: UTF8.self))
+                logger.audit(
+                    result.message(done: "\(interface) objects deleted", attempt: "\(interface) deletion"), metadata: metadata)
+                list = []
+            }
+        }
+    }
+
+    private static func fields(action: String, _ facts: ClientRequest, requestID: String, result: AuditResult)
+        -> Logger.Metadata
+    {
+        var metadata = fields(action: action, by: facts.identity, from: facts.origin.address, requestID: requestID)
+        metadata["result"] = .string(result.text)
+        if !facts.bucket.isEmpty { metadata["bucket"] = value(facts.bucket.utf8) }
+        if facts.bypassesGovernance { metadata["bypass_governance"] = "true" }
+        return metadata
+    }
+
+    private static func value(_ bytes: some Collection<UInt8>) -> Logger.MetadataValue {
+        .string(String(decoding: bytes.prefix(valueByteCountMax), as: UTF8.self))
+    }
+
+    private static func append(_ text: String, to list: inout [UInt8]) {
+        for byte in text.utf8.prefix(valueByteCountMax) {
+            switch byte {
+            case UInt8(ascii: " "): list += "%20".utf8
+            case UInt8(ascii: "%"): list += "%25".utf8
+            case UInt8(ascii: "?"): list += "%3F".utf8
+            default: list.append(byte)
+            }
+        }
+    }
+}
