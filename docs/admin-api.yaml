@@ -946,7 +946,7 @@ components:
       properties:
         id: { type: integer }
         account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
-        holder: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
+        holder: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
         user: { type: string, description: "Whom it counts against: ACCOUNT/user/ID, ACCOUNT/role/ID, or * for a root user's federated users." }
         ttl_ms: { type: integer }
         remaining_ms: { type: integer }
@@ -1505,7 +1505,7 @@ components:
                     key: { type: string }
                     value: { type: string }
               revision: { type: integer, description: Absent for changes to buckets and for changes from before cluster version 11. }
-              actor: { type: string, description: "The id of a user or a session, or the canonical id of an account." }
+              actor: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
         position: { type: string, description: All changes up to this position have been reported. }
     Lag:
       type: object

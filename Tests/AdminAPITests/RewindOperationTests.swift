@@ -11,7 +11,7 @@ final class FakeBuckets: BucketAdministration {
 
     var requests: [RewindRequest] { asked.withLock { $0 } }
 
-    func rewind(_ request: RewindRequest) async throws(AdminError) -> RewindDocument {
+    func rewind(_ request: RewindRequest, by operatorName: String?) async throws(AdminError) -> RewindDocument {
         asked.withLock { $0.append(request) }
         guard request.bucket != "none" else { throw AdminError(.notFound, "NoSuchBucket", "There is none.") }
         return RewindDocument(index: 7, keys: [.init(key: "k", outcome: .bringBack, bytes: 5)], next: "k")

@@ -103,7 +103,7 @@ struct AdministratorTests {
             #expect(await refusal { try await administrator.confirmDeletion(store: "near") } == unknown)
             #expect(await refusal { try await administrator.confirmBucket(store: "near") } == unknown)
             #expect(await refusal { try await administrator.adopt(lineage: "x") } == .malformedLineage("x"))
-            #expect(await refusal { try await administrator.revokeLease(7) } == .noSuchLease(7))
+            #expect(await refusal { try await administrator.revokeLease(7, by: nil) } == .noSuchLease(7))
             #expect(far.objects.isEmpty)
         }
     }
@@ -119,7 +119,9 @@ struct AdministratorTests {
             try await administrator.confirmClock(atMilliseconds: now)
             let later = Moment.time(now + 3_600_000)
             let error = await refusal {
-                try await BucketRewind.byOperator(on: engine, bucket: "bucket", prefix: [], to: later, start: nil) { _ in nil }
+                try await BucketRewind.byOperator(nil, on: engine, bucket: "bucket", prefix: [], to: later, start: nil) { _ in
+                    nil
+                }
             }
             #expect(error == .futureMoment(later))
         }

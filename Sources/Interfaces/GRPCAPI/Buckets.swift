@@ -14,12 +14,7 @@ extension MetadataService {
                 try BucketName.validate(new: request.bucket)
                 var documents = BucketDocuments()
                 documents[.ownershipControls] = objects.defaultOwnership.document
-                var creation = CreateBucket(
-                    name: request.bucket, owner: request.identity.owner, location: "", documents: documents)
-                if engine.canStore(.allowances) {
-                    creation.cause = ChangeCause(actor: creation.owner.canonicalID, grounds: request.right?.grounds)
-                }
-                if request.attempt != nil { creation.cause = request.cause }
+                let creation = CreateBucket(request, location: "", documents: documents)
                 try await engine.write(creation, for: request)
                 return .with { $0.appliedIndex = appliedIndex }
             })

@@ -191,12 +191,12 @@ extension Provisioner {
 
     /// The policy is part of the creation, so the bucket is never without it, and a node that comes late replaces no other.
     private func make(_ bucket: Wanted.Bucket) async throws(AdminError) {
-        let reference = BucketReference(name: bucket.name, requiredOwner: nil)
-        let documents = try await self.documents(of: bucket)
+        let reference = BucketReference(name: bucket.name, changedBy: .bootstrap)
+        var creation = CreateBucket(name: bucket.name, owner: owner, location: "", documents: try await documents(of: bucket))
+        creation.cause = reference.cause
         do throws(EngineError) {
             do throws(EngineError) {
-                try await engine.write(
-                    CreateBucket(name: bucket.name, owner: owner, location: "", documents: documents))
+                try await engine.write(creation)
             } catch {
                 guard error.code == .bucketAlreadyOwnedByYou else { throw error }
             }

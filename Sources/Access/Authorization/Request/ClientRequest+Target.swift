@@ -102,6 +102,14 @@ extension ClientRequest {
     }
 }
 
+extension CreateBucket {
+    /// A client's creation always has a cause, which also subjects it to the account's limit on buckets.
+    package init(_ request: ClientRequest, location: String, documents: BucketDocuments) {
+        self.init(name: request.bucket, owner: request.identity.owner, location: location, documents: documents)
+        cause = request.cause ?? ChangeCause(actor: request.identity.actor)
+    }
+}
+
 extension GetObject {
     /// The version that the request names.
     package init(_ request: borrowing ClientRequest) throws(S3Error) {

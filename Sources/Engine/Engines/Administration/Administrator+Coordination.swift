@@ -46,11 +46,11 @@ extension Administrator {
     }
 
     /// Ends a lease of any account, and returns the number of objects that were deleted with it.
-    package func revokeLease(_ id: UInt64) async throws(AdministrationError) -> UInt64 {
+    package func revokeLease(_ id: UInt64, by operatorName: String?) async throws(AdministrationError) -> UInt64 {
         // If the lease exists, every member can read the write.
         _ = try await lease(id)
         var request = RevokeLease(lease: LeaseReference(id, account: "", holder: ""))
-        request.cause = ChangeCause(actor: Self.actor)
+        request.cause = ChangeCause.administrator(operatorName)
         return try await write(request)
     }
 

@@ -36,11 +36,11 @@ extension BucketRewind where Engine: CoordinatedEngine {
     ///
     /// - Parameter start: the `start` of the rewind that this one continues, or nil for a new one.
     package static func byOperator(
-        on engine: Engine, bucket name: String, prefix: [UInt8], to moment: Moment, start: UInt64?, checkKey: @escaping KeyCheck
+        _ operatorName: String?, on engine: Engine, bucket name: String, prefix: [UInt8], to moment: Moment, start: UInt64?,
+        checkKey: @escaping KeyCheck
     ) async throws(AdministrationError) -> BucketRewind {
         if case .time(let time) = moment, time > engine.time.now { throw .futureMoment(moment) }
-        var bucket = BucketReference(name: name, requiredOwner: nil)
-        bucket.cause = ChangeCause(actor: Administrator.actor, means: .copy)
+        let bucket = BucketReference(name: name, changedBy: .administrator(operatorName, means: .copy))
         do throws(EngineError) {
             let index = if let start { start } else { try await engine.index(of: .linearizable) }
             return BucketRewind(engine: engine, bucket: bucket, prefix: prefix, to: moment, start: index, checkKey: checkKey)

@@ -8,9 +8,6 @@ package import MetadataState
 package struct Administrator: Sendable {
     package typealias Reader = MetadataReader<RocksDBSnapshot>
 
-    /// The name under which the change feed reports an operator's changes.
-    static let actor = "(administrator)"
-
     let coordinator: Coordinator
 
     package init(_ coordinator: Coordinator) { self.coordinator = coordinator }

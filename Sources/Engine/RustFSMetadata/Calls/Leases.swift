@@ -75,7 +75,9 @@ extension MetadataEngine {
     @discardableResult
     public func revokeLease(_ lease: LeaseID) async throws(MetadataError) -> Int {
         try await answering { () async throws(EngineError) in
-            Int(try await engine.write(RevokeLease(lease: core.reference(to: lease))))
+            var revocation = RevokeLease(lease: core.reference(to: lease))
+            revocation.cause = core.cause
+            return Int(try await engine.write(revocation))
         }
     }
 }

@@ -14,7 +14,7 @@ extension MetadataEngine {
     /// - Throws: ``MetadataError/Code/bucketNotEmpty``, ``MetadataError/Code/noSuchBucket``.
     public func deleteBucket(_ bucket: String) async throws(MetadataError) {
         try await answering { () async throws(EngineError) in
-            try await engine.write(DeleteBucket(bucket: BucketReference(bucket)))
+            try await engine.write(DeleteBucket(bucket: core.reference(to: bucket)))
         }
     }
 
@@ -23,7 +23,7 @@ extension MetadataEngine {
         _ bucket: String, consistency: ReadConsistency = .linearizable
     ) async throws(MetadataError) -> Bucket {
         try await answering { () async throws(EngineError) in
-            Bucket(try await engine.getBucket(BucketReference(bucket), read: ReadOptions(consistency)))
+            Bucket(try await engine.getBucket(core.reference(to: bucket), read: ReadOptions(consistency)))
         }
     }
 
@@ -32,7 +32,7 @@ extension MetadataEngine {
         _ bucket: String, consistency: ReadConsistency = .linearizable
     ) async throws(MetadataError) -> BucketUsage {
         try await answering { () async throws(EngineError) in
-            let usage = try await engine.bucketUsage(BucketReference(bucket), read: ReadOptions(consistency))
+            let usage = try await engine.bucketUsage(core.reference(to: bucket), read: ReadOptions(consistency))
             return BucketUsage(
                 objectCount: usage.objectCount, versionCount: usage.versionCount, byteCount: usage.byteCount)
         }
@@ -58,14 +58,16 @@ extension MetadataEngine {
     public func setVersioning(_ isEnabled: Bool, of bucket: String) async throws(MetadataError) {
         try await answering { () async throws(EngineError) in
             try await engine.write(
-                SetBucketVersioning(bucket: BucketReference(bucket), versioning: isEnabled ? .enabled : .suspended))
+                SetBucketVersioning(bucket: core.reference(to: bucket), versioning: isEnabled ? .enabled : .suspended))
         }
     }
 }
 
-extension BucketReference {
-    /// Whoever has the engine may do everything.
-    init(_ name: String) { self.init(name: name, requiredOwner: nil) }
+extension EngineCore {
+    var cause: ChangeCause { ChangeCause(actor: owner.canonicalID) }
+
+    /// Whoever has the engine may do everything, in the buckets of other accounts too.
+    func reference(to bucket: String) -> BucketReference { BucketReference(name: bucket, changedBy: cause) }
 }
 
 func checkCount(_ count: Int, in range: ClosedRange<Int>) throws(MetadataError) {

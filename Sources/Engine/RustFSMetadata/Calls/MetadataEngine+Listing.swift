@@ -66,7 +66,7 @@ extension MetadataEngine {
         try checkCount(countMax, in: 1...1000)
         return try await answering { () async throws(EngineError) in
             var request = ListObjects(
-                bucket: BucketReference(bucket), prefix: Array(prefix.utf8), delimiter: Array(delimiter.utf8),
+                bucket: core.reference(to: bucket), prefix: Array(prefix.utf8), delimiter: Array(delimiter.utf8),
                 startAfter: Array(key.utf8), maxKeys: countMax, read: ReadOptions(consistency))
             request.detail = withBodies ? .contents : .stamps
             let page = try await engine.listObjects(request)
@@ -97,7 +97,7 @@ extension MetadataEngine {
         return try await answering { () async throws(EngineError) in
             let key = try ObjectKey(key)
             let request = ListObjectVersions(
-                bucket: BucketReference(bucket), prefix: key.bytes, keyMarker: versionID == nil ? [] : key.bytes,
+                bucket: core.reference(to: bucket), prefix: key.bytes, keyMarker: versionID == nil ? [] : key.bytes,
                 versionMarker: versionID?.value, maxKeys: countMax, read: ReadOptions(consistency))
             // Longer keys follow the one that is their prefix.
             return try await engine.listObjectVersions(request).versions.prefix { $0.object.key == key }.map { version in

@@ -17,7 +17,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) -> Object {
         try await core.reading { () async throws(EngineError) in
             let request = GetObject(
-                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
+                bucket: core.reference(to: bucket), key: try ObjectKey(key), versionID: versionID?.value,
                 read: ReadOptions(consistency))
             return Object(key, try await engine.headObject(request))
         }
@@ -49,7 +49,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) -> ObjectReader {
         try await core.reading { () async throws(EngineError) in
             let request = GetObject(
-                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
+                bucket: core.reference(to: bucket), key: try ObjectKey(key), versionID: versionID?.value,
                 read: ReadOptions(consistency))
             let found = try await engine.getObjectReader(request)
             return try ObjectReader(key, found.info, found.body)
@@ -167,7 +167,7 @@ extension MetadataEngine {
             do throws(EngineError) {
                 return try BucketEncryption(
                     document: try await engine.getBucketDocuments(
-                        BucketReference(bucket), read: known == nil ? .linearizable : .eventual)[.encryption])
+                        core.reference(to: bucket), read: known == nil ? .linearizable : .eventual)[.encryption])
             } catch {
                 // The write reports that.
                 guard error.code == .noSuchBucket else { throw error }
@@ -182,7 +182,7 @@ extension MetadataEngine {
     /// Rejects bad arguments before an upload, which would otherwise leave a finished body that no write refers to.
     private func checkPut(_ key: String, _ bucket: String, _ options: PutOptions) throws(MetadataError) {
         let empty = try StoredContent(.bytes([]))
-        do throws(EngineError) { _ = try core.putRequest(key, in: BucketReference(bucket), empty, options) } catch {
+        do throws(EngineError) { _ = try core.putRequest(key, in: core.reference(to: bucket), empty, options) } catch {
             throw MetadataError(error)
         }
     }
@@ -191,7 +191,7 @@ extension MetadataEngine {
         _ key: String, _ bucket: String, _ content: StoredContent, _ options: PutOptions
     ) async throws(MetadataError) -> WrittenVersion {
         try await core.writing { () async throws(EngineError) in
-            let request = try core.putRequest(key, in: BucketReference(bucket), content, options)
+            let request = try core.putRequest(key, in: core.reference(to: bucket), content, options)
             return WrittenVersion(try await engine.write(request))
         }
     }
@@ -220,7 +220,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) -> DeletedVersion {
         try await core.writing { () async throws(EngineError) in
             let request = DeleteObject(
-                bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value, owner: core.owner,
+                bucket: core.reference(to: bucket), key: try ObjectKey(key), versionID: versionID?.value, owner: core.owner,
                 conditions: WriteConditions(condition, revision: revision))
             return DeletedVersion(try await engine.write(request))
         }
@@ -232,7 +232,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) {
         try await core.writing { () async throws(EngineError) in
             _ = try await engine.write(
-                SetObjectTagging(bucket: BucketReference(bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
+                SetObjectTagging(bucket: core.reference(to: bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
         }
     }
 }

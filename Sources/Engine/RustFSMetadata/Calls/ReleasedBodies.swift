@@ -34,7 +34,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) -> ReleasedBodyPage {
         try checkCount(countMax, in: 1...1000)
         return try await answering { () async throws(EngineError) in
-            let found = try await core.coordinator.releasedBodies(of: BucketReference(bucket), after: id, countMax: countMax)
+            let found = try await core.coordinator.releasedBodies(of: core.reference(to: bucket), after: id, countMax: countMax)
             let bodies = found.bodies.map {
                 ReleasedBodyPage.Entry(
                     id: $0.id, key: String(decoding: $0.key, as: UTF8.self), description: $0.description, byteCount: $0.size,
@@ -53,7 +53,7 @@ extension MetadataEngine {
             throw MetadataError(.limitExceeded, "at most 1,000 released bodies can be acknowledged at once")
         }
         return try await answering { () async throws(EngineError) in
-            Int(try await engine.write(AcknowledgeReleased(bucket: BucketReference(bucket), ids: ids)))
+            Int(try await engine.write(AcknowledgeReleased(bucket: core.reference(to: bucket), ids: ids)))
         }
     }
 }

@@ -153,23 +153,24 @@ extension MetadataEngine {
         do throws(EngineError) {
             switch (step, content) {
             case (.put(let key, let bucket, _, let options), let content?):
-                return .putObject(try core.putRequest(key, in: BucketReference(bucket), content, options))
+                return .putObject(try core.putRequest(key, in: core.reference(to: bucket), content, options))
             case (.put, nil): preconditionFailure("a body has a content")
             case (.delete(let key, let bucket, let versionID, let condition, let revision), _):
                 return .deleteObject(
                     DeleteObject(
-                        bucket: BucketReference(bucket), key: try ObjectKey(key), versionID: versionID?.value,
+                        bucket: core.reference(to: bucket), key: try ObjectKey(key), versionID: versionID?.value,
                         owner: core.owner,
                         conditions: WriteConditions(condition, revision: revision)))
             case (.setTags(let tags, let key, let bucket), _):
                 return .setObjectTagging(
-                    SetObjectTagging(bucket: BucketReference(bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
+                    SetObjectTagging(
+                        bucket: core.reference(to: bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
             case (.get(let key, let bucket, let withBody), _):
-                return .readObject(ReadObject(bucket: BucketReference(bucket), key: try ObjectKey(key), withBody: withBody))
+                return .readObject(ReadObject(bucket: core.reference(to: bucket), key: try ObjectKey(key), withBody: withBody))
             case (.require(let condition, let revision, let key, let bucket), _):
                 return .checkObject(
                     CheckObject(
-                        bucket: BucketReference(bucket), key: try ObjectKey(key),
+                        bucket: core.reference(to: bucket), key: try ObjectKey(key),
                         conditions: WriteConditions(condition, revision: revision)))
             }
         } catch { throw MetadataError(error) }

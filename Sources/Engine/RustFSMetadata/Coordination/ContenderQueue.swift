@@ -98,8 +98,7 @@ struct ContenderQueue: Sendable {
         try await store.refuseIfEncrypting(bucket)
         let id = IdempotencyToken(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max), parameters: 0)
         let key = prefix + id.high.hexadecimal + id.low.hexadecimal
-        var target = BucketReference(bucket)
-        target.cause = ChangeCause(actor: store.core.owner.canonicalID)
+        var target = store.core.reference(to: bucket)
         target.cause?.request = RequestAttempt(id, number: 0)
         let options = PutOptions(attributes: ObjectAttributes(), condition: .absent, lease: lease)
         do throws(EngineError) {
@@ -126,7 +125,7 @@ struct ContenderQueue: Sendable {
     /// The condition keeps a repetition from adding a delete marker.
     private func removal(of key: String) -> DeleteObject {
         DeleteObject(
-            bucket: BucketReference(bucket), key: ObjectKey(validated: Array(key.utf8)), versionID: nil,
+            bucket: store.core.reference(to: bucket), key: ObjectKey(validated: Array(key.utf8)), versionID: nil,
             owner: store.core.owner,
             conditions: WriteConditions(.present, revision: nil))
     }
@@ -151,7 +150,8 @@ struct ContenderQueue: Sendable {
 
     func list(withFirst: Bool = false) async throws(MetadataError) -> Listing {
         try checkName()
-        var request = ListObjects(bucket: BucketReference(bucket), prefix: Array(prefix.utf8), delimiter: Array("/".utf8))
+        var request = ListObjects(
+            bucket: store.core.reference(to: bucket), prefix: Array(prefix.utf8), delimiter: Array("/".utf8))
         request.detail = withFirst ? .contents : .stamps
         var entries: [Entry] = []
         var first: SmallObject?

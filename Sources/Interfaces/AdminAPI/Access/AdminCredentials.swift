@@ -55,4 +55,7 @@ enum AdminCaller: Sendable, Equatable {
         case .joinToken(let id, _): "join token \(id)"
         }
     }
+
+    /// For the change feed. Nil if all operators share these credentials.
+    var operatorName: String? { self == .token || self == .local ? nil : description }
 }

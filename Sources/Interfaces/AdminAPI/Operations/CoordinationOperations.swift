@@ -17,7 +17,7 @@ extension AdminRoute {
 
     static let revokeLease = AdminRoute(.DELETE, "/leases/{id}", action: "revoke-lease", audit: .always) {
         call throws(AdminError) in
-        AdminJSON.encode(try await call.node.revokeLease(try leaseID(String(call.pathID))))
+        AdminJSON.encode(try await call.node.revokeLease(try leaseID(String(call.pathID)), by: call.caller?.operatorName))
     }
 
     static let listReleased = AdminRoute(.GET, "/released", action: "list-released", audit: .withCredentials) {
@@ -64,9 +64,9 @@ extension AdministeredNode {
         describe(try await administering { () async throws(AdministrationError) in try await administrator.lease(id) })
     }
 
-    func revokeLease(_ id: UInt64) async throws(AdminError) -> RemovedDocument {
+    func revokeLease(_ id: UInt64, by operatorName: String?) async throws(AdminError) -> RemovedDocument {
         try await administering { () async throws(AdministrationError) in
-            RemovedDocument(removed: try await administrator.revokeLease(id))
+            RemovedDocument(removed: try await administrator.revokeLease(id, by: operatorName))
         }
     }
 

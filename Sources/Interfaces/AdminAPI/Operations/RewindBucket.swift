@@ -12,7 +12,7 @@ extension AdminRoute {
         .POST, "/buckets/rewind", action: "rewind-bucket", audit: .ifCommand, hasBody: true,
         event: { call, _ in (try? RewindRequest(call.body)).map { AuditEvent($0) } }
     ) { call throws(AdminError) in
-        AdminJSON.encode(try await call.buckets.rewind(try RewindRequest(call.body)))
+        AdminJSON.encode(try await call.buckets.rewind(try RewindRequest(call.body), by: call.caller?.operatorName))
     }
 }
 
@@ -36,11 +36,12 @@ extension AuditEvent {
 }
 
 extension AdministeredNode: BucketAdministration {
-    package func rewind(_ request: RewindRequest) async throws(AdminError) -> RewindDocument {
-        try await rewind(request, on: engine)
+    package func rewind(_ request: RewindRequest, by operatorName: String?) async throws(AdminError) -> RewindDocument {
+        try await rewind(request, by: operatorName, on: engine)
     }
 
-    private func rewind(_ request: RewindRequest, on engine: some CoordinatedEngine) async throws(AdminError) -> RewindDocument
+    private func rewind(_ request: RewindRequest, by operatorName: String?, on engine: some CoordinatedEngine)
+        async throws(AdminError) -> RewindDocument
     {
         guard let moment = Moment(request.to) else {
             throw AdminError(
@@ -50,7 +51,8 @@ extension AdministeredNode: BucketAdministration {
         }
         let rewind = try await administering { () async throws(AdministrationError) in
             try await BucketRewind.byOperator(
-                on: engine, bucket: request.bucket, prefix: Array(request.prefix.utf8), to: moment, start: request.index,
+                operatorName, on: engine, bucket: request.bucket, prefix: Array(request.prefix.utf8), to: moment,
+                start: request.index,
                 checkKey: { [keys] in await keys.problem(with: $0) })
         }
         do throws(EngineError) {

@@ -19,9 +19,12 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
     let info: BucketInfo
 
     /// For what the service does itself.
-    var reference: BucketReference { BucketReference(name: info.name, requiredOwner: nil) }
+    var reference: BucketReference { BucketReference(name: info.name, changedBy: .readThrough) }
     var notes: BucketReference {
-        BucketReference(name: KeyNote.bucketPrefix(for: info.name) + "\(info.id.value)", requiredOwner: info.owner.canonicalID)
+        var notes = BucketReference(
+            name: KeyNote.bucketPrefix(for: info.name) + "\(info.id.value)", requiredOwner: info.owner.canonicalID)
+        notes.cause = ChangeCause.readThrough
+        return notes
     }
 
     func note(_ key: ObjectKey, read: ReadOptions = .eventual) async throws(EngineError) -> KeyNote {
@@ -54,9 +57,9 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
         async throws(EngineError)
     {
         if engine.bucketAtHand(notes.name) == nil {
-            do {
-                try await engine.write(CreateBucket(name: notes.name, owner: info.owner, location: info.location))
-            } catch {
+            var creation = CreateBucket(name: notes.name, owner: info.owner, location: info.location)
+            creation.cause = ChangeCause.readThrough
+            do { try await engine.write(creation) } catch {
                 guard error.code == .bucketAlreadyOwnedByYou else { throw error }
             }
         }

@@ -19,11 +19,7 @@ extension S3Operations {
         tagging.facts.operation = .tagResource
         if !tags.isEmpty { try checkNewBucketMayBeTagged(tagging.facts) }
         do throws(EngineError) {
-            var creation = CreateBucket(
-                name: request.bucket, owner: request.identity.owner, location: location, documents: documents)
-            if engine.canStore(.allowances) {
-                creation.cause = ChangeCause(actor: creation.owner.canonicalID, grounds: request.facts.right?.grounds)
-            }
+            let creation = CreateBucket(request.facts, location: location, documents: documents)
             if request.facts.enablesLock { try await createLockedBucket(creation) } else { try await engine.write(creation) }
         } catch {
             // Success must not suggest a lock that the bucket does not have.

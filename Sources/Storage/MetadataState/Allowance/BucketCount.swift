@@ -31,12 +31,14 @@ extension KeySchema {
 }
 
 extension MetadataStateMachine {
-    /// The limit is for clients, whose operations name a cause. The library, provisioning and read-through name none.
+    /// The limit is for clients, whose operations name a cause. The library names none, and the service's own actors are in
+    /// parentheses.
     /// - Returns: the account's count with one more bucket, or nil if it keeps none.
     func bucketCount(
         addingTo account: String, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketCount? {
-        let isLimited = keepsLastGoodCopy && coordination != nil && context.cause != nil
+        let isClient = context.cause.map { $0.actor.utf8.first != UInt8(ascii: "(") } ?? false
+        let isLimited = keepsLastGoodCopy && coordination != nil && isClient
         guard let old: BucketCount = try writer.record(KeySchema.bucketCount(of: account)) else {
             return isLimited ? BucketCount(firstID: nextBucketID.value, count: 1) : nil
         }
