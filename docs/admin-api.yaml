@@ -1940,7 +1940,7 @@ components:
       additionalProperties: false
       properties:
         name: { type: string }
-        state: { type: string, enum: [idle, working, standby, failing, stuck, finished] }
+        state: { type: string, enum: [idle, working, standby, failing, stuck, finished, failed] }
         done: { type: integer, description: "The work completed since the node started, in `unit`." }
         unit: { type: string }
         pass_percent: { type: integer, description: "The completed share of the current pass." }

@@ -101,6 +101,12 @@ extension Examination {
                 "The worker \(worker.name) is \(worker.state)\(cause). Check the node's log.",
                 see: "workers.md#a-worker-is-stuck")
         }
+        for worker in report.workers where worker.state == "failed" {
+            add(
+                .failure, .workers, on: id,
+                "The worker \(worker.name) has failed (\(worker.lastError ?? "see the log")). Fix the cause, and restart the node.",
+                see: "workers.md#a-worker-has-failed")
+        }
         let isAhead = report.timeMs > period.upperBound
         let seconds =
             (isAhead ? report.timeMs - period.upperBound : period.lowerBound - min(period.lowerBound, report.timeMs)) / 1000

@@ -46,6 +46,9 @@ struct Provisioner: AccessCaller {
         }
     }
 
+    /// In the worker's status, which is one line. The log has all of them.
+    private static let shownRefusalCountMax = 5
+
     let wanted: ServerConfiguration.Bootstrap
     /// Of the buckets: the root account.
     let owner: Owner
@@ -68,7 +71,7 @@ struct Provisioner: AccessCaller {
                 hasKey = true
                 context.succeed()
             }
-            do throws(AdminError) { if !wanted.isEmpty { try await createAll() } } catch {
+            do throws(AdminError) { if !wanted.isEmpty { try await createAll(context) } } catch {
                 logger.warning("Bootstrap is delayed and will retry", metadata: ["reason": "\(error.message)"])
                 context.fail(error.message)
                 return .retry
@@ -78,13 +81,14 @@ struct Provisioner: AccessCaller {
     }
 
     /// - Throws: what may pass by itself. The rest is for the operator.
-    private func createAll() async throws(AdminError) {
+    private func createAll(_ context: WorkerContext) async throws(AdminError) {
         let begun: Set<String>
         do throws(IAMError) { begun = try await notes.notes() } catch { throw AdminError(error) }
         // Each may refer to those before it.
         let items =
             wanted.policies.map(Item.policy) + wanted.groups.map(Item.group) + wanted.users.map(Item.user)
             + wanted.allBuckets.map(Item.bucket)
+        var refusals: [String] = []
         for item in items {
             do throws(AdminError) {
                 guard try await !exists(item) || begun.contains(item.name) else { continue }
@@ -99,8 +103,13 @@ struct Provisioner: AccessCaller {
                 logger.error(
                     "Bootstrap cannot create a resource; fix the configuration and restart",
                     metadata: ["what": "\(item.name)", "reason": "\(error.message)"])
+                refusals.append("\(item.name): \(error.message)")
             }
         }
+        if refusals.isEmpty { return }
+        let restCount = refusals.count - Self.shownRefusalCountMax
+        let shown = refusals.prefix(Self.shownRefusalCountMax).joined(separator: "; ")
+        context.fail("cannot create \(shown)" + (restCount > 0 ? "; and \(restCount) more" : ""))
     }
 }
 
@@ -174,7 +183,8 @@ extension Provisioner {
         if try await call("CreateAccessKey", parameters, orAlready: "EntityAlreadyExists") { return }
         let keys = try await list("ListAccessKeys", "AccessKeyMetadata", ["UserName": user.name])
         guard keys.contains(where: { $0["AccessKeyId"].text == key.id }) else {
-            throw AdminError(.conflict, "EntityAlreadyExists", "The access key \(key.id) belongs to another user.")
+            // Without the key's id, because the text goes into the bundles for bug reports.
+            throw AdminError(.conflict, "EntityAlreadyExists", "The access key belongs to another user.")
         }
     }
 

@@ -13,7 +13,7 @@ package struct Worker: Sendable {
         case wait(Duration)
         /// After the schedule's retry delay, as if the step had thrown. It follows `WorkerContext.fail`.
         case retry
-        /// Never.
+        /// Never. After `WorkerContext.fail`, the worker's state remains `failed`.
         case finished
     }
 

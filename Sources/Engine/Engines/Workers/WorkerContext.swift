@@ -68,7 +68,7 @@ package final class WorkerContext: Sendable {
             await Self.$current.withValue(self) { await worker.run(self) }
             group.cancelAll()
         }
-        record.withLock { ($0.activity, $0.streak) = (.finished, nil) }
+        record.withLock { ($0.activity, $0.streak) = ($0.hasStepFailed && !Task.isCancelled ? .failed : .finished, nil) }
     }
 
     func repeatSteps(_ step: () async throws -> Worker.Next, standBy: () -> Void) async {

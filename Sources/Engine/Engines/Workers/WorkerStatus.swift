@@ -1,7 +1,7 @@
 /// What a worker has done since this node started.
 package struct WorkerStatus: Sendable {
     package enum State: String, Sendable {
-        case idle, working, standby, failing, stuck, finished
+        case idle, working, standby, failing, stuck, finished, failed
     }
 
     package var name: String

@@ -144,7 +144,7 @@ export async function workers(_, signal) {
   /** @param {WorkerStatus} worker */
   const cells = worker => [
     [worker.name, worker.last_error && h("p.quiet", `Last error, ${when(worker.last_error_age_ms)}: ${worker.last_error}`)],
-    h(worker.state === "stuck" ? "span.bad" : worker.state === "failing" ? "span.warning" : "span", worker.state),
+    h(["stuck", "failed"].includes(worker.state) ? "span.bad" : worker.state === "failing" ? "span.warning" : "span", worker.state),
     progress(worker), when(worker.last_success_age_ms), number(worker.failures)];
   const look = async () => update(place, table(
     ["Worker.name", "State", "Progress.wide", "Last success.wide", "Failures.number"], (await api("GET", "workers")).workers.map(cells)));
