@@ -33,7 +33,7 @@ final class Keyring: Sendable {
             guard state.withLock({ $0.file != file || $0.problem != nil }) else { return }
             let keys = Self.keys(in: file)
             state.withLock { $0 = (file, keys, nil) }
-            logger.notice("The keyring was reloaded", metadata: ["keys": "\(keys.all.count)"])
+            logger.notice("The keyring was reloaded", metadata: ["keys": "\(keys.all.count)"], source: "audit")
         } catch {
             if let problem = error as? ValueProblem { state.withLock { $0.problem = problem.message } }
         }

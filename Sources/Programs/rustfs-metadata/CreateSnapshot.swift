@@ -69,6 +69,7 @@ struct CreateSnapshot: AsyncParsableCommand {
         let configuration = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
         do {
             let (file, notes) = try await write(configuration)
+            OfflineAudit.write("create-snapshot", directory: dataDir, target: "path=\(AbsolutePath.of(path))")
             for line in BackupReport(file, isVerified: true).lines { print(line) }
             for object in file.lost { print(LostObjectDocument(object).line) }
             for note in notes { print(note) }

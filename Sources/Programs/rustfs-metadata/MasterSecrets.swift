@@ -40,7 +40,9 @@ enum MasterSecrets {
     static func takeOver(_ store: IAMStore<some ObjectEngine>, _ logger: Logger) async throws(IAMError) {
         do throws(IAMError) {
             if try await store.renewSealingKey() {
-                logger.notice("The secret keys of users can now be decrypted with the current master key")
+                logger.audit(
+                    "The secret keys of users can now be decrypted with the current master key",
+                    metadata: ["by": "the configuration"])
             }
         } catch {
             // The worker below logs a missing key.

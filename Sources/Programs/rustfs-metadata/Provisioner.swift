@@ -8,6 +8,7 @@ import MetadataState
 import NIOHTTP1
 import S3API
 import ServerSettings
+import Telemetry
 
 /// What `Provisioner` has begun to create: names in the replicated state, which no API writes. Whoever could write one would
 /// have the next start give back rights that were taken away.
@@ -116,7 +117,34 @@ struct Provisioner: AccessCaller {
 extension Provisioner {
     @discardableResult
     func call(_ action: String, _ parameters: [String: String?]) async throws(AdminError) -> AccessValue {
-        try await access.perform(AccessRequest(action, parameters.compactMapValues { $0 }))
+        let given = parameters.compactMapValues { $0 }
+        let request = AccessRequest(action, given)
+        if action.hasPrefix("Get") || action.hasPrefix("List") { return try await access.perform(request) }
+        let shown = ["UserName", "GroupName", "PolicyName", "PolicyArn", "AccessKeyId"]
+        let target = shown.compactMap { name in given[name].map { "\(name)=\($0)" } }.joined(separator: " ")
+        do throws(AdminError) {
+            let answer = try await access.perform(request)
+            audit(action, target, outcome: "done")
+            return answer
+        } catch {
+            audit(action, target, outcome: error.code)
+            throw error
+        }
+    }
+
+    private func write(_ request: some WriteRequest, as action: String, _ target: String) async throws(EngineError) {
+        do throws(EngineError) { _ = try await engine.write(request) } catch {
+            audit(action, target, outcome: AdminError(error).code)
+            throw error
+        }
+        audit(action, target, outcome: "done")
+    }
+
+    /// One line for each write, because an item that is rejected halfway keeps the rights that it has got.
+    private func audit(_ action: String, _ target: String, outcome: String) {
+        logger.audit(
+            "bootstrap",
+            metadata: ["action": "\(action)", "by": "the configuration", "target": "\(target)", "outcome": "\(outcome)"])
     }
 
     /// - Parameter code: with which the call is refused if it was made before.
@@ -204,14 +232,15 @@ extension Provisioner {
         let reference = BucketReference(name: bucket.name, changedBy: .bootstrap)
         var creation = CreateBucket(name: bucket.name, owner: owner, location: "", documents: try await documents(of: bucket))
         creation.cause = reference.cause
+        let target = "Bucket=\(bucket.name)"
         do throws(EngineError) {
             do throws(EngineError) {
-                try await engine.write(creation)
+                try await write(creation, as: "CreateBucket", bucket.policy == nil ? target : "\(target) Policy=set")
             } catch {
                 guard error.code == .bucketAlreadyOwnedByYou else { throw error }
             }
             if bucket.isVersioned, try await engine.getBucket(reference, read: .linearizable).versioning == .unversioned {
-                try await engine.write(SetBucketVersioning(bucket: reference, versioning: .enabled))
+                try await write(SetBucketVersioning(bucket: reference, versioning: .enabled), as: "PutBucketVersioning", target)
             }
         } catch { throw AdminError(error) }
     }

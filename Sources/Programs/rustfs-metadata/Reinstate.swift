@@ -27,6 +27,7 @@ struct Reinstate: AsyncParsableCommand {
             LineWriter.standardError.write("rustfs-metadata: \(error.message)")
             throw ExitCode.cannotRun
         }
+        OfflineAudit.write("reinstate", directory: dataDir, target: abandon.map { "abandon=\($0)" })
         print("The node is reinstated. Start the server as before.")
     }
 }

@@ -41,6 +41,7 @@ struct Rejoin: AsyncParsableCommand {
             LineWriter.standardError.write("rustfs-metadata: \((error as? MetadataError)?.message ?? "\(error)")")
             throw ExitCode.cannotRun
         }
+        OfflineAudit.write("rejoin", directory: dataDir, target: "node=\(done.node) cluster=\(done.cluster)")
         if let lost = done.lost {
             print("Lost changes: \(lost.count), listed in \(lost.path)")
             for line in lost.firstLines { print("  \(line)") }

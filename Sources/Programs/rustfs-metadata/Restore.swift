@@ -61,6 +61,8 @@ struct Restore: AsyncParsableCommand {
             let pair = try await SnapshotInput.pair(source, base: base, s3: s3, meter: meter)
             let file = try await restoring.run(pair.file.opened, base: pair.base?.opened, skipsLost: skipLost, keys: keys)
             meter.clear()
+            OfflineAudit.write(
+                "restore", directory: dataDir, target: "from=\(source) lost=\(file.lost.count + file.findings.keyless.count)")
             var lines = BackupReport(file, isVerified: true).lines
             if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
             for line in lines { print(line) }

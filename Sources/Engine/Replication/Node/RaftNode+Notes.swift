@@ -86,7 +86,8 @@ extension RaftNode {
         case .refused(let refusal): metadata["outcome"] = "refused: \(refusal)"
         case .unknown(let doubt): metadata["outcome"] = "unknown: \(doubt)"
         }
-        logger.notice("administration", metadata: metadata)
+        // The source makes it an audit line. The library does not link Telemetry, which has `Logger.audit`.
+        logger.notice("administration", metadata: metadata, source: "audit")
     }
 
     private func write(_ state: BootstrapState) {

@@ -1,0 +1,20 @@
+import FileAccess
+import Foundation
+import Logging
+import Telemetry
+
+/// The audit line of a command that works on a data directory. No server runs, so the line goes to standard error.
+enum OfflineAudit {
+    static func write(_ action: String, directory: String, target: String? = nil) {
+        let logger = Logger(label: "rustfs-metadata") { label in
+            LineLogHandler(label: label, level: .notice, format: .logfmt, writer: .standardError)
+        }
+        var metadata: Logger.Metadata = [
+            "action": "\(action)", "by": "uid \(getuid())", "data_dir": "\(AbsolutePath.of(directory))", "outcome": "done",
+        ]
+        if let target { metadata["target"] = "\(target)" }
+        // These commands run as the server's user, who says nothing about the operator.
+        if let name = ProcessInfo.processInfo.environment["SUDO_USER"] { metadata["sudo_user"] = "\(name)" }
+        logger.audit("offline command", metadata: metadata)
+    }
+}
