@@ -30,7 +30,7 @@ let package = Package(
         module("Sources/Base/CChecksum"),
         module("Sources/Base/Checksum", ["CChecksum"]),
         module("Sources/Base/ConnectionFailures", ["NIOCore", "NIOPosix"]),
-        module("Sources/Base/Fairness", ["NIOCore"]),
+        module("Sources/Base/Fairness", ["RequestLog", "NIOCore"]),
         module("Sources/Base/FileAccess"),
         module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
         module("Sources/Base/RequestLog", ["Telemetry", "TextFormats", "Logging", "NIOCore"]),
@@ -80,21 +80,21 @@ let package = Package(
             "Sources/Engine/BodyReplication",
             [
                 "BodyCore", "BodyIdentity", "Engines", "KeyValueStore", "MetadataState", "ObjectDataStore", "PeerTransport",
-                "Raft", "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
+                "Raft", "ReplicaCore", "RequestLog", "Logging", "NIOCore", "NIOPosix",
             ]),
         module("Sources/Engine/Encryption", ["BodyIdentity", "Engines", "MetadataState", "Crypto", "NIOCore"]),
         module(
             "Sources/Engine/Engines",
             [
                 "BodyIdentity", "Checksum", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState", "ObjectDataStore",
-                "Logging", "Metrics", "NIOCore", "NIOPosix",
+                "RequestLog", "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/Replication",
             [
                 "Backup", "BodyCore", "BodyIdentity", "BodyReplication", "Checksum", "Engines", "FileAccess", "KeyValueStore",
                 "MetadataState", "ObjectDataStore", "PeerTransport", "PromotionCore", "Raft", "RaftStorage", "ReplicaCore",
-                "TextFormats", "Crypto", "Logging", "Metrics", "NIOCore", "NIOPosix",
+                "RequestLog", "TextFormats", "Crypto", "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/RustFSMetadata",
@@ -124,8 +124,8 @@ let package = Package(
             "Sources/Access/KeyManagement",
             [
                 "Addresses", "Authorization", "ConnectionFailures", "Encryption", "Engines", "IAM", "KeyValueStore",
-                "Maintenance", "MetadataState", "ServerSettings", "TextFormats", "WebRequests", "Crypto", "Logging", "NIOCore",
-                "NIOHTTP1", "NIOPosix",
+                "Maintenance", "MetadataState", "RequestLog", "ServerSettings", "TextFormats", "WebRequests", "Crypto",
+                "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Access/OpenID", ["Addresses", "TextFormats", "WebRequests", "Crypto", "CryptoExtras", "Logging"]),
 
@@ -165,8 +165,9 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "MetadataState", "S3API",
-                "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "MetadataState", "RequestLog",
+                "S3API", "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore",
+                "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",

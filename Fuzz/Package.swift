@@ -3,8 +3,8 @@ import PackageDescription
 
 // Fuzz targets for what reads bytes from disks and networks. A package of its own, because everything in it is compiled with libFuzzer's
 // instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Authorization`, `Backup`,
-// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `PromotionCore`, `ReplicaCore`, `S3API`,
-// `S3Requests` and `SharedOperations` only to those that decoders need, so that little else has to be compiled.
+// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `PromotionCore`, `ReplicaCore`,
+// `RequestLog`, `S3API`, `S3Requests` and `SharedOperations` only to those that decoders need, so that little else has to be compiled.
 // `script/fuzz` builds and runs it.
 let package = Package(
     name: "fuzz",
@@ -17,13 +17,14 @@ let package = Package(
         .target(name: "CChecksum"),
         .target(name: "CInputTime"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
-        .target(name: "Fairness", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
+        .target(name: "Fairness", dependencies: ["RequestLog", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "FileAccess"),
         .target(name: "FileAccessTestKit", dependencies: ["FileAccess"]),
         .target(name: "GRPCServer", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "IAM", dependencies: ["AccessPolicy", "TextFormats"]),
         .target(name: "Raft"),
         .target(name: "RaftStorage", dependencies: ["Checksum", "FileAccess", "Raft"]),
+        .target(name: "RequestLog", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "KeyValueStore"),
         .target(name: "BodyIdentity", dependencies: ["Checksum"]),
         .target(name: "TextFormats"),

@@ -3,6 +3,7 @@ package import Crypto
 package import Encryption
 package import Logging
 package import MetadataState
+import RequestLog
 package import ServerSettings
 import Synchronization
 import TextFormats
@@ -38,6 +39,8 @@ package final class KeyManager: KeyService {
     }
 
     package func wrap(_ dataKey: SymmetricKey, keyID: String) async throws(KeyError) -> WrappedKey {
+        let waiting = Phase.keyService.enter()
+        defer { waiting.end() }
         do { return try await wrapUncounted(dataKey, keyID: keyID) } catch {
             failures.withLock { $0.add(error, unwrapping: nil) }
             throw error
@@ -89,6 +92,8 @@ package final class KeyManager: KeyService {
     package func unwrapAtHand(_ wrapped: WrappedKey) -> SymmetricKey? { try? keys(of: wrapped.provider)?.unwrap(wrapped) }
 
     package func unwrap(_ wrapped: WrappedKey, for use: KeyUse) async throws(KeyError) -> SymmetricKey {
+        let waiting = Phase.keyService.enter()
+        defer { waiting.end() }
         do { return try await unwrapUncounted(wrapped, for: use) } catch {
             failures.withLock { $0.add(error, unwrapping: wrapped) }
             throw error

@@ -1,4 +1,5 @@
 import NIOCore
+import RequestLog
 import Synchronization
 
 /// Runs one `StepQueue` for all interfaces of a node. Any thread may call it.
@@ -16,6 +17,8 @@ package final class AccountTurns: Sendable {
             guard !AccountTurns.isInTurn.get(), hasNeighbours else {
                 return nil
             }
+            let waiting = Phase.share.enter()
+            defer { waiting.end() }
             let ticket: Queue.Ticket = await withCheckedContinuation { turns.enter($0, of: account) }
             // Steps that never suspend would otherwise follow one another on an event loop without ever forming a line.
             await Task.yield()
@@ -41,6 +44,8 @@ package final class AccountTurns: Sendable {
                     return true
                 }
                 if hasRoom { return true }
+                let waiting = Phase.share.enter()
+                defer { waiting.end() }
                 do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
             }
             return false

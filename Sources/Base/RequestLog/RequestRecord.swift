@@ -7,16 +7,7 @@ package struct RequestRecord: Sendable {
         case s3, iam, sts, grpc, admin, console
     }
 
-    /// A part of the request's duration.
-    package struct Phase: Sendable, Equatable {
-        package var name: String
-        package var nanoseconds: UInt64
-
-        package init(name: String, nanoseconds: UInt64) {
-            self.name = name
-            self.nanoseconds = nanoseconds
-        }
-    }
+    package typealias Phase = PhaseTime
 
     package var interface: Interface
     package var operation: String

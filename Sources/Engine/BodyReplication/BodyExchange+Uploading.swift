@@ -7,6 +7,7 @@ import NIOCore
 import ObjectDataStore
 import Raft
 import ReplicaCore
+import RequestLog
 
 /// A body that this node sends. Confined to the exchange's loop.
 struct OutgoingBody {
@@ -94,6 +95,8 @@ extension BodyExchange {
     func waitOrWithdraw(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError)
         -> [NodeID]?
     {
+        let waiting = Phase.replication.enter()
+        defer { waiting.end() }
         do { return try await wait(for: condition, stream) } catch {
             let deadline = BootClock.now.adding(milliseconds: Self.unreachableMilliseconds)
             while true {

@@ -6,6 +6,7 @@ import NIOCore
 import ObjectDataStore
 import Raft
 import ReplicaCore
+import RequestLog
 import Synchronization
 
 /// Reads bodies from other nodes, and stores nothing.
@@ -17,6 +18,8 @@ final class PeerBodyReader: StoredBodyReader {
     init(_ keeper: BodyKeeper) { self.keeper = keeper }
 
     func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
+        let waiting = Phase.replication.enter()
+        defer { waiting.end() }
         let (block, pieceMax) = (UInt64(BodyFormat.blockByteCount), BodyMessage.readByteCountMax)
         let start = offset / block * block
         let end = min(body.length, BodyFormat.blockCount(length: offset + UInt64(min(maxByteCount, pieceMax))) * block)

@@ -6,6 +6,7 @@ import NIOCore
 import ObjectDataStore
 import Raft
 import ReplicaCore
+import RequestLog
 import Synchronization
 
 /// Writes one large body to this node's object-data store and to its peers' at the same time, once.
@@ -44,6 +45,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         _ exchange: BodyExchange, _ requirement: BodyUpload.Requirement, copyOf id: BodyID?,
         onFinish: @escaping @Sendable (BodyID) -> Void = { _ in }
     ) async throws(EngineError) {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         try await exchange.checkSpace()
         isCopy = id != nil
         let local: ObjectDataWriter
@@ -82,6 +85,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
     }
 
     private func send(_ batch: ByteBuffer) async throws(EngineError) {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         exchange.send(batch, on: stream)
         if state.withLock({ $0.localFailure == nil }) {
             do throws(EngineError) {
@@ -123,6 +128,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         }
         if let last { try await send(last) }
         let (length, tableChecksum) = state.withLock { ($0.length, BodyFormat.tableChecksum($0.blockChecksums)) }
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         exchange.finish(stream, tableChecksum: tableChecksum)
         if state.withLock({ $0.localFailure == nil }) {
             do throws(ObjectDataStoreError) {

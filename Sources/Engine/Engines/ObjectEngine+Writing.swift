@@ -1,4 +1,5 @@
 package import MetadataState
+import RequestLog
 
 /// The typed forms of `write`. A new operation needs no line here or in any engine.
 extension ObjectEngine {
@@ -21,7 +22,13 @@ extension ObjectEngine {
     package func write(
         _ payload: MetadataOperation.Payload, consistency: WriteConsistency = .strong
     ) async -> Result<MetadataOutcome?, EngineError> {
-        await withCheckedContinuation { caller in write(payload, consistency: consistency) { caller.resume(returning: $0) } }
+        let waiting = enterWait()
+        return await withCheckedContinuation { (caller: CheckedContinuation<Result<MetadataOutcome?, EngineError>, Never>) in
+            write(payload, consistency: consistency) { result in
+                waiting?.end()
+                caller.resume(returning: result)
+            }
+        }
     }
 
     /// Deletes up to 1,000 objects in order, as one operation. A deletion that fails does not stop the others.

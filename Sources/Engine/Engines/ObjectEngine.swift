@@ -1,6 +1,7 @@
 package import BodyIdentity
 package import MetadataState
 package import NIOCore
+package import RequestLog
 
 /// The one interface to objects and their metadata: what the S3 layer knows, whether one node or a cluster stands behind it.
 ///
@@ -19,6 +20,9 @@ package protocol ObjectEngine: Sendable {
     func write(
         _ payload: MetadataOperation.Payload, consistency: WriteConsistency,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void)
+
+    /// Says how a wait for `write` or `awaitRead` was spent, if it ends now. Read it in their `completion`. It takes no lock.
+    var answer: EngineAnswer { get }
 
     // MARK: Buckets
 
@@ -113,8 +117,20 @@ package protocol ObjectEngine: Sendable {
 }
 
 extension ObjectEngine {
+    /// An engine without peers waits for no quorum.
+    package var answer: EngineAnswer { EngineAnswer(at: NIODeadline.now().uptimeNanoseconds, applyingSince: 0) }
+
+    /// Charges the current request with the quorum and with applying. End the wait in the engine's `completion`.
+    func enterWait() -> Phase.Wait? { PhaseClock.current?.enter(.quorum) { self.answer } }
+
     package func awaitRead(_ options: ReadOptions) async throws(EngineError) -> ReadOptions {
-        let result = await withCheckedContinuation { caller in awaitRead(options) { caller.resume(returning: $0) } }
+        let waiting = enterWait()
+        let result: Result<ReadOptions, EngineError> = await withCheckedContinuation { caller in
+            awaitRead(options) { result in
+                waiting?.end()
+                caller.resume(returning: result)
+            }
+        }
         return try result.get()
     }
 

@@ -1,4 +1,5 @@
 import Dispatch
+import RequestLog
 import Synchronization
 
 /// Does one account's costly work in order and away from the event loops, so that the account waits only for itself.
@@ -24,6 +25,8 @@ final class AccountWorker: TaskExecutor {
     /// Unlike `Task.sleep`, it also waits if the client has gone.
     func pause(for time: Duration) async {
         guard time > .zero else { return }
+        let waiting = Phase.share.enter()
+        defer { waiting.end() }
         await withCheckedContinuation { (caller: CheckedContinuation<Void, Never>) in
             queue.asyncAfter(deadline: .now() + .microseconds(Int(time / .microseconds(1)))) { caller.resume() }
         }

@@ -1,3 +1,4 @@
+import RequestLog
 import Synchronization
 
 /// Held by one task at a time, in the order in which they ask.
@@ -10,6 +11,8 @@ package final class AsyncLock: Sendable {
 
     /// - Parameter isUrgent: it goes ahead of all tasks that are not.
     package func lock(isUrgent: Bool = false) async {
+        let waiting = Phase.share.enter()
+        defer { waiting.end() }
         await withCheckedContinuation { task in
             let isMine = waiting.withLock { waiting in
                 if waiting.isHeld {

@@ -3,6 +3,7 @@ import FileAccess
 package import MetadataState
 package import NIOCore
 package import ObjectDataStore
+import RequestLog
 import Synchronization
 
 /// Reads bodies from this node's files. The file of each is opened when it is reached, and one is open at a time.
@@ -27,6 +28,8 @@ package final class FileBodyReader: StoredBodyReader {
             guard let fallback, failure.isOfBody || purpose == .backup else { throw BodyStoreError(failure) }
             // It may be another file next time.
             openBody.withLock { $0 = nil }
+            let waiting = Phase.replication.enter()
+            defer { waiting.end() }
             do throws(EngineError) {
                 return try await fallback.read(body, at: offset, maxByteCount: maxByteCount, after: failure)
             } catch { throw BodyStoreError(failure, reported: error) }

@@ -6,6 +6,7 @@ package import MetadataState
 import NIOCore
 import NIOPosix
 package import ObjectDataStore
+import RequestLog
 import Synchronization
 
 /// The body store of a single node: each body is one file.
@@ -39,6 +40,8 @@ final class FileBodyStore: BodyStore {
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter { try await makeWriter(returning: files.makeID()) }
 
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         try await checkSpace()
         do throws(ObjectDataStoreError) {
             return FileBodyWriter(try await files.makeWriter(for: id), store: self)
@@ -134,6 +137,8 @@ private final class FileBodyWriter: ObjectBodyWriter {
 
     /// - Throws: `.noSpace` also when only what is kept for the metadata is left; the body is given up with `abort` then.
     func write(_ bytes: ByteBuffer) async throws(EngineError) {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         let unchecked = uncheckedByteCount.add(bytes.readableBytes, ordering: .relaxed).newValue
         if unchecked >= Self.checkIntervalByteCount {
             uncheckedByteCount.store(0, ordering: .relaxed)
@@ -143,6 +148,8 @@ private final class FileBodyWriter: ObjectBodyWriter {
     }
 
     func finish() async throws(EngineError) -> BodyReceipt {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         do throws(ObjectDataStoreError) { return BodyReceipt(try await writer.finish()) } catch { throw EngineError(error) }
     }
 

@@ -1,6 +1,7 @@
 import BodyIdentity
 package import MetadataState
 package import NIOCore
+import RequestLog
 
 /// Reads the bytes of one version: kept inline, in one stored body, or in the parts of a multipart object. May be used from
 /// several tasks.
@@ -41,6 +42,8 @@ package struct VersionReader: ObjectBodyReader {
         case .stored(let body):
             guard let pinned else { preconditionFailure("a stored body is read that was not pinned") }
             let plan = end.map { ReadPlan(content: content, range: offset..<min(max($0, offset + 1), content.byteCount)) }
+            let waiting = Phase.disk.enter()
+            defer { waiting.end() }
             do throws(BodyStoreError) {
                 return try await pinned.reader.read(body, at: start, maxByteCount: count, plan: plan)
             } catch { throw error.reported }

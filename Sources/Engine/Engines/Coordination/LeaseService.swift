@@ -1,5 +1,6 @@
 import Maintenance
 package import MetadataState
+import RequestLog
 import Synchronization
 
 /// Takes keep-alives on every node, and runs the `LeaseKeeper` on the one in charge.
@@ -46,6 +47,8 @@ package final class LeaseService: Sendable {
 
     /// Each round ends at least one overdue lease, and other callers get their turn between the rounds.
     private func times(of leases: [LeaseReference], renews: Bool) async throws(EngineError) -> [LeaseTime] {
+        let waiting = engine.enterWait()
+        defer { waiting?.end() }
         let queue = renews ? keepAlives : inquiries
         while true {
             let times = try await queue.times(of: leases) { await self.ask(LeaseQuestion(renews: renews, leases: $0)) }.get()

@@ -1,5 +1,6 @@
 package import BodyIdentity
 package import MetadataState
+import RequestLog
 
 /// Chooses the place of a new body, and logs what an outside store needs before the first byte is written.
 extension CoordinatedEngine {
@@ -32,6 +33,8 @@ extension CoordinatedEngine {
     private func reserve(
         _ id: BodyID, in name: String, forMove: Bool, byteCountMax: UInt64?, account: String? = nil
     ) async throws(EngineError) -> OutsideWriter {
+        let waiting = Phase.outsideStore.enter()
+        defer { waiting.end() }
         _ = try await verifiedStore(name)
         try await outside.store(named: name).requireSuitableBucket()
         try await requireSharedBucket(outside.store(named: name))

@@ -4,6 +4,7 @@ import Maintenance
 package import MetadataState
 package import NIOCore
 import ObjectDataStore
+import RequestLog
 import Synchronization
 
 /// Writes a reserved copy. It fills one segment in memory while the previous ones are being put.
@@ -62,6 +63,8 @@ package actor OutsideWriter: ObjectBodyWriter {
 
     package func write(_ bytes: ByteBuffer) async throws(EngineError) {
         if let refusal { throw refusal }
+        let waiting = Phase.outsideStore.enter()
+        defer { waiting.end() }
         do throws(EngineError) {
             var rest = bytes
             while rest.readableBytes > 0 {
@@ -83,6 +86,8 @@ package actor OutsideWriter: ObjectBodyWriter {
     package func finish() async throws(EngineError) -> BodyReceipt {
         if let refusal { throw refusal }
         refusal = EngineError(.invalidArgument, "the writer has ended")
+        let waiting = Phase.outsideStore.enter()
+        defer { waiting.end() }
         if !length.isMultiple(of: OutsideSegments.blockByteCount) { endBlock() }
         if filling != nil { try await startPut() }
         while !puts.isEmpty { try await awaitOldestPut() }

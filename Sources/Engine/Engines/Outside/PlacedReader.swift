@@ -2,6 +2,7 @@ import BodyIdentity
 import MetadataState
 import NIOCore
 import ObjectDataStore
+import RequestLog
 import Synchronization
 
 /// Reads each body from where it is now, and follows one that moves while it is being read.
@@ -77,6 +78,8 @@ final class PlacedReader: StoredBodyReader {
     ) async throws(BodyStoreError) -> ByteBuffer {
         let bytes: ByteBuffer
         if let copy {
+            let waiting = Phase.outsideStore.enter()
+            defer { waiting.end() }
             do throws(EngineError) {
                 bytes = try await copies.read(body, from: copy, at: offset, maxByteCount: maxByteCount, plan: plan)
             } catch { throw BodyStoreError(reported: error, isLoss: error.code == .corruption) }

@@ -2,6 +2,7 @@ import NIOPosix
 import KeyValueStore
 package import MetadataState
 package import NIOCore
+import RequestLog
 
 extension CoordinatedEngine {
     /// Reads one view where the caller is, if the store can answer from memory, else on the pool.
@@ -43,6 +44,8 @@ extension CoordinatedEngine {
         in view: EngineView, into partial: PartialPage<Page>,
         _ step: @escaping @Sendable (EngineReader, inout PartialPage<Page>) throws(MetadataReadError) -> Void
     ) async throws(EngineError) -> Page {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         let outcome = await readThreads.runBlocking(from: partial) { partial -> Result<Page, MetadataReadError>? in
             do throws(MetadataReadError) {
                 try step(EngineReader(view, tier: .all), &partial)
@@ -288,6 +291,8 @@ extension EngineView {
     func read<Value: Sendable>(
         on threads: NIOThreadPool, _ body: @escaping @Sendable (EngineReader) throws(MetadataReadError) -> Value
     ) async throws(EngineError) -> Value {
+        let waiting = Phase.disk.enter()
+        defer { waiting.end() }
         let outcome = await threads.runBlocking {
             Result { () throws(MetadataReadError) in try body(EngineReader(self, tier: .all)) }
         }

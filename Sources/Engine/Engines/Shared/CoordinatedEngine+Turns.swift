@@ -1,6 +1,7 @@
 import KeyValueStore
 package import MetadataState
 import NIOPosix
+import RequestLog
 
 /// Costly operations wait for their account's turn, and those that only read stay out of the log.
 extension CoordinatedEngine {
@@ -13,7 +14,9 @@ extension CoordinatedEngine {
         if payload.onlyReads, canStore(.coordination) { return evaluate(payload, completion: completion) }
         guard let claim = claim(for: payload) else { return submit(payload, consistency: consistency, completion: completion) }
         let arrival = WorkGate.now
-        gates.log.run(claim, since: arrival, completion: completion) { [self] in
+        let waiting = Phase.share.enter()
+        gates.log.run(claim, since: arrival, completion: waiting.ending(before: completion)) { [self] in
+            waiting.end()
             submit(payload, consistency: consistency, waitedMilliseconds: WorkGate.now - arrival, completion: $0)
         }
     }
@@ -42,16 +45,20 @@ extension CoordinatedEngine {
     private func evaluate(_ payload: MetadataOperation.Payload, completion: @escaping WorkGate.Completion) {
         let claim = claim(for: payload)
         let arrival = WorkGate.now
-        let work: @Sendable (@escaping WorkGate.Completion) -> Void = { [self] finish in
+        let (clock, confirming) = (PhaseClock.current, enterWait())
+        let work: @Sendable (@escaping WorkGate.Completion) -> Void = { [self] done in
+            let finish = clock?.enter(.disk).ending(before: done) ?? done
             readThreads.submit { [self] pool in
                 guard pool == .active else { return finish(.failure(EngineError(.unavailable, "the engine is stopping"))) }
                 do throws(EngineError) { finish(.success(try outcome(ofReading: payload))) } catch { finish(.failure(error)) }
             }
         }
         awaitRead(.linearizable) { [self] confirmation in
+            confirming?.end()
             if case .failure(let error) = confirmation { return completion(.failure(error)) }
             guard let claim else { return work(completion) }
-            gates.readThreads.run(claim, since: arrival, completion: completion, work)
+            let finish = clock?.enter(.share).ending(before: completion) ?? completion
+            gates.readThreads.run(claim, since: arrival, completion: finish, work)
         }
     }
 
@@ -69,6 +76,15 @@ extension CoordinatedEngine {
             let transaction = snapshot.makeScratchTransaction(familyCount: KeySchema.families.count)
             return try machine.apply(operation, at: machine.appliedIndex + 1, in: transaction, effects: &effects)
         } catch { throw error.metadataError }
+    }
+}
+
+extension Phase.Wait {
+    fileprivate func ending(before completion: @escaping WorkGate.Completion) -> WorkGate.Completion {
+        { result in
+            self.end()
+            completion(result)
+        }
     }
 }
 

@@ -9,6 +9,7 @@ package import NIOCore
 package import NIOPosix
 import Raft
 package import ReplicaCore
+package import RequestLog
 import Synchronization
 
 /// How a `ReplicatedEngine` is opened.
@@ -171,6 +172,10 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     /// The last entry of the log that reads on this node see; nil once it is closed.
     package var appliedIndex: UInt64? { publication.appliedIndex }
+
+    package var answer: EngineAnswer {
+        EngineAnswer(at: NIODeadline.now().uptimeNanoseconds, applyingSince: node.applyingSince.load(ordering: .relaxed))
+    }
 
     package var time: TimeBounds { clocks.time }
     package var hasOneClock: Bool { clocks.isAlone }

@@ -87,6 +87,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     private let removal = Atomic<Bool>(false)
     private let version = Atomic<UInt32>(0)
     private let leadership = Atomic<Bool>(false)
+    /// `backlog.since`, for any thread.
+    let applyingSince = Atomic<UInt64>(.max)
     /// Called on the loop after this node has become the leader.
     let onElection = Mutex<(@Sendable () -> Void)?>(nil)
     let publishedTopology: Mutex<Topology>
@@ -121,6 +123,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     private var timer: NIOScheduledCallback?
     /// Entries to be applied at the end of this turn.
     private var committed: [Entry] = []
+    @safe @exclusivity(unchecked) private var backlog = ApplyBacklog()
     @safe @exclusivity(unchecked) private var isActing = false
     @safe @exclusivity(unchecked) private var willAct = false
     private var notes = NoteGate()
@@ -333,12 +336,19 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             }
             // Peers do not wait for what is applied here.
             transport.flush()
+            backlog.committed(upTo: replica.local.core.commit.rawValue, at: NIODeadline.now().uptimeNanoseconds)
         } while applyCommitted()
+        applyingSince.store(backlog.since, ordering: .relaxed)
         version.store(replica.local.version.rawValue, ordering: .relaxed)
         // One after the other, so that all callers of an event loop are one wake-up to it.
         for answer in proposals.takeAnswers() { answer.tell() }
         for answer in reads.takeAnswers() { answer.tell() }
         for answer in commands.takeAnswers() { answer.tell() }
+        // Only now, because the callers ask how long their batch has waited.
+        if backlog.since != .max {
+            backlog.applied(upTo: replica.local.applied.rawValue)
+            applyingSince.store(backlog.since, ordering: .relaxed)
+        }
     }
 
     /// - Returns: whether entries were applied on this loop, and the replica has been told.

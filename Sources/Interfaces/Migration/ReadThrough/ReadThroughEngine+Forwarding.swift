@@ -1,6 +1,7 @@
 package import BodyIdentity
 package import Engines
 package import MetadataState
+package import RequestLog
 
 /// Reads that the engine below answers, unless they are impossible in a bucket that is read through.
 extension ReadThroughEngine {
@@ -79,6 +80,7 @@ extension ReadThroughEngine {
 
     package func index(of read: ReadOptions) async throws(EngineError) -> UInt64 { try await base.index(of: read) }
 
+    package var answer: EngineAnswer { base.answer }
     package var appliedIndex: UInt64? { base.appliedIndex }
 
     package func listChanges(_ request: ListChanges) async throws(EngineError) -> ListChangesPage {

@@ -3,6 +3,7 @@ package import Engines
 package import Logging
 package import MetadataState
 package import NIOCore
+import RequestLog
 package import S3Requests
 import Synchronization
 
@@ -84,6 +85,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
     }
 
     private func asking<Value>(_ body: () async throws -> Value) async throws(EngineError) -> Value {
+        let waiting = Phase.outsideStore.enter()
+        defer { waiting.end() }
         do { return try await body() } catch { throw EngineError(readingThrough: error, logger) }
     }
 

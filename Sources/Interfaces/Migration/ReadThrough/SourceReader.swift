@@ -2,6 +2,7 @@ import Engines
 import Logging
 import MetadataState
 import NIOCore
+import RequestLog
 import S3Requests
 
 /// An object at the source, for a client.
@@ -26,6 +27,8 @@ actor SourceReader: ObjectBodyReader {
     func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
         guard offset < object.size else { return ByteBuffer() }
         if offset != position { (window, pending, position) = (nil, ByteBuffer(), offset) }
+        let waiting = Phase.outsideStore.enter()
+        defer { waiting.end() }
         do {
             while pending.readableBytes == 0 {
                 if let bytes = try await window?.next() {
