@@ -113,6 +113,48 @@ def test_a_cluster_gets_everything_back_after_the_collector_has_run(make, outsid
     assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 0
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("is_claim_older", [True, False])
+def test_a_self_contained_restore_during_an_outage_harms_no_claimed_backup(make, outside, tmp_path, is_claim_older):
+    node = make(3)
+    node.cluster.start()
+    claimed, whole = tmp_path / "claimed.snap", tmp_path / "whole.snap"
+    contents, saved = fill(node), {}
+    for path in (claimed, whole) if is_claim_older else (whole, claimed):
+        saved[path] = contents | write(node, f"/far/{path.stem}")
+        backups.create(node, path, self_contained=path == whole)
+        delete(node, f"/far/{path.stem}")
+    with outside.proxy.fault("down"):
+        done = snapshot("restore", node, whole, "--yes")
+        assert done.code == 0, done
+        expect(node, saved[whole])
+
+    for bucket in ("far", "near"):
+        place(node, bucket, "far", move=True)
+    wait_for_no_bodies(node.cluster.nodes)
+    delete(node, "/far/a")
+    del saved[whole]["/far/a"]
+    for _ in range(3):
+        collect(node, outside)
+    print(ask(node, "GET", "/claims"), ask(node, "GET", "/stores"), outside.keys())
+    for each in node.cluster.nodes:
+        expect(each, saved[whole])
+    heir = make()
+    done = restore_into(heir, claimed)
+    assert done.returncode == 0 and "rescued" not in done.stdout, done
+    expect(start(heir), saved[claimed])
+    heir.kill()
+    (claim,) = (name for name in claims(node) if name in done.stdout and name.startswith("cluster-"))
+    wait_until(lambda: ask(node, "POST", "/claims/drop", {"name": claim})[0] == 200, 60, "the claim is dropped")
+
+    done = snapshot("restore", node, claimed, "--yes")
+    assert done.code == 0, done
+    assert snapshot("delete", node, claimed, "--yes").code == 0
+    wait_until(lambda: len(outside.copies()) == 3, 60, lambda: (outside.keys(), ask(node, "GET", "/claims")))
+    expect(node, saved[claimed])
+    assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 0
+
+
 def test_a_second_cluster_and_the_original_do_not_harm_each_other(make, outside, tmp_path):
     original = start(make())
     contents = fill(original)
