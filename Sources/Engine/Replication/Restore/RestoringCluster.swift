@@ -26,7 +26,7 @@ final class RestoringCluster: RunningCluster {
 
     func holdings(of ids: [BodyID]) async -> [BodyHolding] {
         let answers = await engine.node.bodies.holdings(
-            ids, of: attempt.members, for: attempt.id, within: SnapshotRestorer.memberMilliseconds)
+            ids, of: attempt.members, for: attempt.id, within: RestoreSender.memberMilliseconds)
         let missing = Set(state.withLock { $0.heard(answers, about: ids) })
         let silent = members.filter { member in !answers.contains { $0.node == member } }.map(\.rawValue)
         return ids.enumerated().map { place, id in
@@ -37,7 +37,7 @@ final class RestoringCluster: RunningCluster {
     func makeReader() -> any StoredBodyReader { bodies.makeReader(for: .backup) }
 
     func makeWriter(for id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
-        state.withLock { if $0.sent.count < SnapshotRestorer.discardCountMax { $0.sent.append(id) } }
+        state.withLock { if $0.sent.count < RestoreSender.discardCountMax { $0.sent.append(id) } }
         return try await bodies.makeWriter(restoring: id)
     }
 }

@@ -7,7 +7,6 @@ import Glibc
 import KeyValueStore
 import Logging
 package import MetadataState
-import NIOCore
 import NIOPosix
 import Raft
 import ReplicaCore
@@ -32,12 +31,6 @@ package final class SnapshotRestorer: Sendable {
         weak var engine: ReplicatedEngine?
     }
 
-    /// Bytes that are read at once.
-    private static let chunkByteCount = 256 << 10
-    /// Sent bodies that a failed restore deletes at once. The search for orphans finds the others.
-    static let discardCountMax = 100_000
-    /// For so long a member may take to say what it has; it may be behind by so much.
-    static let memberMilliseconds: UInt64 = 15_000
     /// For the beginning and the end.
     private static let stepMilliseconds: UInt64 = 30_000
     private static let cancelRetrySeconds = 1
@@ -227,7 +220,10 @@ package final class SnapshotRestorer: Sendable {
                 do throws(RestoreError) {
                     let proven = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
                     proof = proven
-                    try await prepare(file, base, state, damaged: damaged, isAmended: proven.isAmended, &attempt, on: threads)
+                    let sender = RestoreSender(
+                        node: node, bodies: bodies, saved: state, pageBodyCount: self.state.withLock { $0.pageBodyCount },
+                        threads: threads, enter: { self.enter($0, byteCount: $1) }, did: { self.did($0) })
+                    try await sender.prepare(file, base, damaged: damaged, isAmended: proven.isAmended, &attempt)
                 } catch {
                     result = .failure(error)
                     attempt.failed()
@@ -363,150 +359,6 @@ package final class SnapshotRestorer: Sendable {
         case (.unknown, .failure(let error)): return .failure(.unknown(error))
         case (.committed, _), (.accepted, _), (.refused, _), (.unknown, _):
             preconditionFailure("a step of a restore is one change, committed or not")
-        }
-    }
-
-    private func prepare(
-        _ file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>, isAmended: Bool,
-        _ attempt: inout RestoreAttempt,
-        on threads: NIOThreadPool
-    ) async throws(RestoreError) {
-        // A member of the previous release could not read the header of a self-contained or differential backup.
-        let isTooNew = file.header.contents != nil && file.header.stateVersion < ClusterVersion.lastGoodCopy.rawValue
-        let proven = try await blocking(threads) { () throws(BackupError) in
-            isAmended || isTooNew ? try state.repack(file) : file
-        }
-        let missingCount = try await countMissing(of: state, &attempt, on: threads)
-        enter(.sending, byteCount: file.header.savedBodies.bytes + proven.stateByteCount)
-        if file.header.hasBodies {
-            try await sendBodies(of: file, base, state, damaged: damaged, &attempt, on: threads)
-        }
-        let body = try await sendState(of: proven, &attempt, on: threads)
-        // What was sent counts only on members that say that they delete nothing.
-        let leftCount = missingCount > 0 ? try await countMissing(of: state, &attempt, on: threads) : 0
-        guard leftCount == 0, try await missingBodies(of: [body.id], &attempt).isEmpty else {
-            throw .refused(EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
-        }
-        if Task.isCancelled { throw .stopped }
-        enter(.applying)
-        attempt.prepared(
-            body, snapshot: file.end.digest, index: LogIndex(file.header.index), digest: proven.header.digest)
-    }
-
-    // MARK: Bodies
-
-    /// Visits the bodies that the saved state names, in order, and says whether a quorum lacks each. Those marked as lost need none.
-    private func forEachBody(
-        of saved: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool,
-        _ visit: (StoredBody, _ isMissing: Bool) async throws(RestoreError) -> Void
-    ) async throws(RestoreError) {
-        let count = state.withLock { $0.pageBodyCount }
-        var last: BodyID?
-        while true {
-            let page = try await blocking(threads) { [last] () throws(BackupError) in
-                try saved.bodies(after: last, countMax: count)
-            }
-            if page.isEmpty { return }
-            let absent = try await missingBodies(of: page.map(\.id), &attempt)
-            let marked = try await blocking(threads) { () throws(BackupError) in try saved.markedLost(among: absent) }
-            let (missing, skipped) = (Set(absent), Set(marked))
-            if Task.isCancelled { throw .stopped }
-            for body in page where !skipped.contains(body.id) { try await visit(body, missing.contains(body.id)) }
-            last = page.last?.id
-        }
-    }
-
-    private func countMissing(
-        of state: ExportedState, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
-    ) async throws(RestoreError) -> Int {
-        var count = 0
-        try await forEachBody(of: state, &attempt, on: threads) { _, isMissing async throws(RestoreError) in
-            if isMissing { count += 1 }
-        }
-        return count
-    }
-
-    /// - Returns: those that no quorum has.
-    private func missingBodies(of ids: [BodyID], _ attempt: inout RestoreAttempt) async throws(RestoreError) -> [BodyID] {
-        let answers = await node.bodies.holdings(ids, of: attempt.members, for: attempt.id, within: Self.memberMilliseconds)
-        let missing = attempt.heard(answers, about: ids)
-        guard !attempt.hasTooManyHolders else {
-            throw .refused(
-                EngineError(.unavailable, "the bodies are on too many different sets of members; wait for repairs"))
-        }
-        return missing
-    }
-
-    /// Sends those that a quorum lacks, or that the members cannot read.
-    /// Each file has its bodies in the same order as the state, so it is read once.
-    private func sendBodies(
-        of file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>,
-        _ attempt: inout RestoreAttempt,
-        on threads: NIOThreadPool
-    ) async throws(RestoreError) {
-        let fileReader = BackupReader(file, damaged: damaged, threads: threads)
-        let baseReader = base.map { BackupReader($0, damaged: damaged, threads: threads) }
-        var inBase = BodyInventory.Cursor(file.header.base?.inventory)
-        var sent = attempt.sent
-        defer { attempt.sent = sent }
-        try await forEachBody(of: state, &attempt, on: threads) { body, isMissing async throws(RestoreError) in
-            if damaged.contains(body.id) { return }
-            if !isMissing, await (try? bodies.makeReader(for: .backup).verify(body, 0..<body.length)) != nil {
-                return did(Int(clamping: body.length))
-            }
-            if isMissing, sent.count < Self.discardCountMax { sent.append(body.id) }
-            try await send(body, from: inBase.contains(body.id) ? baseReader ?? fileReader : fileReader)
-        }
-    }
-
-    private func send(_ body: StoredBody, from reader: BackupReader) async throws(RestoreError) {
-        var found: StoredBody?
-        repeat {
-            do throws(BackupError) { found = try await reader.nextBody() } catch { throw RestoreError(error) }
-        } while found != nil && found != body
-        guard found != nil else {
-            throw .refused(EngineError(.unavailable, "too few members have the body \(body.id), and the file lacks it"))
-        }
-        _ = try await send(copyOf: body.id) { () async throws(RestoreError) -> [UInt8]? in
-            do throws(BackupError) { return try await reader.read() } catch { throw RestoreError(error) }
-        }
-    }
-
-    private func sendState(
-        of file: OpenedBackup, _ attempt: inout RestoreAttempt, on threads: NIOThreadPool
-    ) async throws(RestoreError) -> StoredBody {
-        var offset: UInt64 = 0
-        let body = try await send(copyOf: nil) { [self] () async throws(RestoreError) in
-            let (place, count) = (offset, Int(min(UInt64(Self.chunkByteCount), file.stateByteCount - offset)))
-            guard count > 0 else { return nil }
-            let bytes = try await blocking(threads) { () throws(BackupError) in try file.bytes(at: place, byteCount: count) }
-            guard bytes.count == count else {
-                throw .file(.cutShort(path: file.path, byteCount: place, expected: file.header.fileByteCount))
-            }
-            offset += UInt64(count)
-            return bytes
-        }
-        // First, because it is the largest and a member takes only so many ids to discard.
-        attempt.sent.insert(body.id, at: 0)
-        return body
-    }
-
-    /// - Parameter id: nil: a new body.
-    private func send(
-        copyOf id: BodyID?, _ read: () async throws(RestoreError) -> [UInt8]?
-    ) async throws(RestoreError) -> StoredBody {
-        let writer: any ObjectBodyWriter
-        do throws(EngineError) { writer = try await bodies.makeWriter(restoring: id) } catch { throw .refused(error) }
-        do throws(RestoreError) {
-            while let bytes = try await read() {
-                if Task.isCancelled { throw .stopped }
-                do throws(EngineError) { try await writer.write(ByteBuffer(bytes: bytes)) } catch { throw .refused(error) }
-                did(bytes.count)
-            }
-            do throws(EngineError) { return try await writer.finish().body } catch { throw .refused(error) }
-        } catch {
-            await writer.abort()
-            throw error
         }
     }
 
