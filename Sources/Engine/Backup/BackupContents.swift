@@ -1,28 +1,17 @@
-import BodyIdentity
-import KeyValueStore
 import MetadataState
 
 /// Which bodies a file with data has. A header without this part stands for exactly the state's local bodies.
 package struct BackupContents: Hashable, Sendable {
     let isSelfContained: Bool
     let base: BackupBase?
-    private(set) var bodyCount: UInt64 = 0
-    private(set) var framedByteCount: UInt64 = 0
+    let bodyCount: UInt64
+    let framedByteCount: UInt64
     /// Empty in a differential backup.
-    private(set) var inventory = BodyInventory()
+    let inventory: BodyInventory
 
-    /// Blocks for as long as it takes to read the names of all bodies.
-    init(of snapshot: RocksDBSnapshot, isSelfContained: Bool, base: BackupBase?) throws(BackupError) {
-        (self.isSelfContained, self.base) = (isSelfContained, base)
-        var (selection, builder) = (BodySelection(isSelfContained: isSelfContained, base: base), BodyInventory.Builder())
-        var framed = BodyCount()
-        try StoredReferences.scan(snapshot, from: []) { id, reference in
-            guard selection.includes(id, reference) else { return true }
-            framed.add(BackupFormat.framedByteCount(ofBody: reference.length))
-            if base == nil { builder.append(id) }
-            return true
-        }
-        (bodyCount, framedByteCount, inventory) = (framed.count, framed.bytes, builder.finish())
+    init(isSelfContained: Bool, base: BackupBase?, framed: BodyCount, inventory: BodyInventory) {
+        (self.isSelfContained, self.base, self.inventory) = (isSelfContained, base, inventory)
+        (bodyCount, framedByteCount) = (framed.count, framed.bytes)
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -41,20 +30,6 @@ package struct BackupContents: Hashable, Sendable {
         framedByteCount = try reader.readUInt64(span)
         inventory = try BodyInventory(&reader, span)
         guard framedByteCount <= BackupFormat.byteCountMax else { throw RecordDamage("header", "its bodies are too large") }
-    }
-}
-
-/// Decides which of a state's bodies go into a file with data. Ask in ascending order of ids.
-struct BodySelection: Sendable {
-    private let isSelfContained: Bool
-    private var inBase: BodyInventory.Cursor
-
-    init(isSelfContained: Bool, base: BackupBase?) {
-        (self.isSelfContained, inBase) = (isSelfContained, BodyInventory.Cursor(base?.inventory))
-    }
-
-    mutating func includes(_ id: BodyID, _ reference: BodyReference) -> Bool {
-        (isSelfContained || reference.copy == nil) && !inBase.contains(id)
     }
 }
 

@@ -1,0 +1,1 @@
+../../../Sources/Engine/Backup/BackupBase.swift
