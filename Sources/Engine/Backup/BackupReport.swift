@@ -18,6 +18,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         package let fingerprint: String
         package let created: String
         package let index: UInt64
+        package let verified: Bool
     }
 
     private static let nameWidth = 10
@@ -60,7 +61,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     /// Whether all of the file was read, and has passed the checks of a restore.
     package let verified: Bool
 
-    package init(_ file: BackupFile, isVerified: Bool) {
+    package init(_ file: BackupFile, isVerified: Bool, withBase: Bool = true) {
         let header = file.header
         path = file.path
         id = file.end.id
@@ -85,7 +86,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         bodiesInFile = header.bodyCount
         fingerprint = header.obstacleAsBase == nil ? header.fingerprint.hexadecimal : nil
         base = header.base.map {
-            Base(fingerprint: $0.fingerprint.hexadecimal, created: Self.date($0.created), index: $0.index)
+            Base(fingerprint: $0.fingerprint.hexadecimal, created: Self.date($0.created), index: $0.index, verified: isVerified && withBase)
         }
         outsideStores = header.outside?.stores.map {
             OutsideStore(name: $0.name, id: "\($0.id)", bodies: $0.bodies.count, bodyBytes: $0.bodies.bytes)
@@ -110,14 +111,21 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(BackupError) {
         let opened = try OpenedBackup(opening: path, fileSystem: fileSystem)
+        try self.init(inspecting: opened, base: nil, isQuick: isQuick, temporaryDirectory: temporaryDirectory, fileSystem: fileSystem)
+    }
+
+    /// The same for a backup from anywhere, and its base if one is given. With a feed, it must not be called from a task.
+    package init(
+        inspecting file: OpenedBackup, base full: OpenedBackup?, isQuick: Bool, temporaryDirectory: String?,
+        fileSystem: any FileSystem = POSIXFileSystem()
+    ) throws(BackupError) {
+        if full != nil { try file.requirePair(with: full) }
         if !isQuick {
-            let usual = [
-                ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp",
-                URL(fileURLWithPath: path).deletingLastPathComponent().path,
-            ]
-            try opened.rehearseRestore(in: temporaryDirectory.map { [$0] } ?? usual, fileSystem)
+            var usual = [ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"]
+            if !file.isFeed { usual.append(URL(fileURLWithPath: file.path).deletingLastPathComponent().path) }
+            try file.rehearseRestore(base: full, in: temporaryDirectory.map { [$0] } ?? usual, fileSystem)
         }
-        self.init(opened.summary, isVerified: !isQuick)
+        self.init(file.summary, isVerified: !isQuick, withBase: full != nil)
     }
 
     static func date(_ milliseconds: UInt64) -> String {
@@ -157,9 +165,10 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         } else if let fingerprint {
             rows.append(("kind", "full, fingerprint \(fingerprint)"))
         }
+        let scope = base.map { $0.verified ? ", also in the base" : ", but the base was not read (pass --base)" } ?? ""
         rows += [
             ("store", "\(storeFiles) files (\(storeBytes) bytes)"),
-            ("checked", verified ? "all checksums match" : "beginning and end only"),
+            ("checked", verified ? "all checksums match\(scope)" : "beginning and end only"),
         ]
         return rows.map { name, text in name + String(repeating: " ", count: Self.nameWidth - name.count) + text }
     }

@@ -41,12 +41,20 @@ package struct ExportedState: Sendable {
     package init(
         of file: OpenedBackup, besideStoreAt keyValuePath: String, isWritable: Bool = false, fileSystem: any FileSystem
     ) throws(BackupError) {
-        directory = ExportedCheckpoints.makePath(in: keyValuePath)
+        var sections = BackupSections(of: file)
+        try self.init(of: file, reading: &sections, in: keyValuePath, isWritable: isWritable, fileSystem: fileSystem)
+    }
+
+    /// Leaves the sections at the first body.
+    init(
+        of file: OpenedBackup, reading sections: inout BackupSections, in parent: String, isWritable: Bool = false,
+        fileSystem: any FileSystem
+    ) throws(BackupError) {
+        directory = ExportedCheckpoints.makePath(in: parent)
         self.fileSystem = fileSystem
         do throws(BackupError) {
             let directory = directory
             try BackupError.files { () throws(FileSystemError) in try fileSystem.makeDirectory(directory) }
-            var sections = BackupSections(of: file)
             try sections.unpackStore(into: directory, fileSystem)
             store = try file.readingState { () throws(BackupError) in
                 try Self.open(directory, cacheByteCount: nil, isWritable: isWritable)

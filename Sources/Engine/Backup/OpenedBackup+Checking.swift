@@ -56,23 +56,27 @@ extension OpenedBackup {
     /// Reads the whole file, and compares it with its checksums and its bodies with those that the state names.
     func verify(against snapshot: RocksDBSnapshot, isStopped: () -> Bool = { false }) throws(BackupError) {
         var sections = BackupSections(of: self)
-        while let section = try sections.next() {
-            if case .body(let body) = section { try expect(body, in: snapshot) }
-            while try sections.read() != nil {
-                if isStopped() { throw .stopped }
-            }
-        }
+        try sections.readToEnd(isStopped: isStopped) { body throws(BackupError) in try expect(body, in: snapshot) }
     }
 
-    /// Makes every check of a restore, and keeps nothing.
+    /// Makes every check of a restore, and keeps nothing. Each file is read once.
     ///
     /// - Parameter directories: the store is unpacked for the time being in the first of them that is writable and has the space.
-    func rehearseRestore(in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) {
+    func rehearseRestore(base: OpenedBackup?, in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) {
         let scratch = try makeScratch(in: directories, fileSystem)
         defer { try? fileSystem.removeAll(scratch) }
-        let state = try ExportedState(of: self, besideStoreAt: scratch, fileSystem: fileSystem)
+        var sections = BackupSections(of: self)
+        let state = try ExportedState(of: self, reading: &sections, in: scratch, fileSystem: fileSystem)
         defer { state.remove() }
-        try verify(against: state.snapshot)
+        try sections.readToEnd { body throws(BackupError) in try expect(body, in: state.snapshot) }
+
+        guard let base else { return }
+        var (inBase, count) = (BodyInventory.Cursor(header.base?.inventory), header.bodyCount)
+        sections = BackupSections(of: base)
+        try sections.readToEnd { body throws(BackupError) in
+            if inBase.contains(body.id), try needs(body, in: state.snapshot) { count += 1 }
+        }
+        guard count == header.savedBodies.count else { throw .wrongBase(reason: "\(path) needs bodies that its base lacks") }
     }
 
     private func makeScratch(in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) -> String {
@@ -93,5 +97,18 @@ extension OpenedBackup {
             } catch { reasons.append("\(error)") }
         }
         throw .nowhereToUnpack(path: path, needed: header.storeByteCount, reasons: reasons)
+    }
+}
+
+extension BackupSections {
+    fileprivate mutating func readToEnd(
+        isStopped: () -> Bool = { false }, visit: (StoredBody) throws(BackupError) -> Void
+    ) throws(BackupError) {
+        while let section = try next() {
+            if case .body(let body) = section { try visit(body) }
+            while try read() != nil {
+                if isStopped() { throw .stopped }
+            }
+        }
     }
 }

@@ -47,9 +47,9 @@ package struct OpenedBackup: Sendable {
         }
     }
 
-    var isFeed: Bool { if case .feed = input { true } else { false } }
+    package var isFeed: Bool { if case .feed = input { true } else { false } }
 
-    /// Reads only as far as the header. A `BackupRestore` can read the rest, once.
+    /// Reads only as far as the header. A `BackupRestore` or a `BackupReport` can read the rest, once.
     ///
     /// - Throws: as `init(opening:)`, or `.transfer`.
     package init(reading name: String, from feed: @escaping BackupFeed) async throws(BackupError) {

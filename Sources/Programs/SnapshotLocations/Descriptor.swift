@@ -66,7 +66,7 @@ final class Descriptor: Sendable {
     }
 
     /// A cancelled task does not wait for the work, because a pipe can block forever.
-    private static func blocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    static func blocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
         try Task.checkCancellation()
         let (results, continuation) = AsyncStream<Result<Value, any Error>>.makeStream()
         DispatchQueue.global().async { continuation.yield(Result { try work() }) }

@@ -51,7 +51,7 @@ package struct SnapshotInput: Sendable {
     package static func pair(
         _ text: String, base: String?, s3: S3Options, meter: TransferMeter
     ) async throws -> (file: SnapshotInput, base: SnapshotInput?) {
-        if text == "-", base == "-" { throw TransferError(.usage, "Only one of the snapshots can come from standard input.") }
+        if text == "-", base == "-" { throw TransferError.twoPipes }
         let file = try await SnapshotInput(SnapshotLocation(text), s3: s3, meter: meter)
         var full: SnapshotInput?
         if let base { full = try await SnapshotInput(SnapshotLocation(base), s3: s3, meter: meter) }
@@ -60,9 +60,9 @@ package struct SnapshotInput: Sendable {
     }
 
     /// For a differential snapshot, which is useless if its base broke off. A pipe shows that only at its end.
-    package func readAsBase() async throws -> BackupBase {
+    package func readAsBase(verifying: Bool) async throws -> BackupBase {
         let base = try BackupBase(of: opened)
-        if hasKnownLength { return base }
+        if hasKnownLength, !verifying { return base }
         var check = BackupStreamCheck(name: name)
         try await copy { try check.update($0) }
         return base

@@ -6,6 +6,8 @@ package struct TransferError: Error, CustomStringConvertible {
         case mayBeStored
     }
 
+    static let twoPipes = TransferError(.usage, "Only one of the snapshots can come from standard input.")
+
     package let kind: Kind
     package let description: String
 

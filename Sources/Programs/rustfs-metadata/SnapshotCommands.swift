@@ -1,7 +1,7 @@
 import AdminDocuments
 import ArgumentParser
 import Backup
-import RustFSMetadata
+import SnapshotLocations
 import Telemetry
 
 /// `rustfs-metadata snapshot`: what can be done with snapshot files without a server.
@@ -26,31 +26,22 @@ struct SnapshotCommands: AsyncParsableCommand {
                 """
         )
 
-        @Option(help: ArgumentHelp("The snapshot file.", valueName: "file"))
-        var path: String
+        @OptionGroup var inspection: InspectionOptions
 
         @Option(help: ArgumentHelp("Output format: text or json.", valueName: "format"))
         var output = Output.text
 
-        @Flag(help: "Read only the beginning and the end of the file.")
-        var quick = false
-
-        @Option(
-            help: ArgumentHelp(
-                "Unpack the file's metadata here for the check. Default: $TMPDIR or /tmp, or else next to the file.",
-                valueName: "dir"))
-        var tempDir: String?
-
         mutating func run() async throws {
-            do throws(BackupError) {
-                let report = try BackupReport(inspecting: AbsolutePath.of(path), isQuick: quick, temporaryDirectory: tempDir)
+            do {
+                let report = try await inspection.makeReport()
                 switch output {
                 case .text: for line in report.lines { print(line) }
                 case .json: print(String(decoding: AdminJSON.encode(report, isPretty: true), as: UTF8.self), terminator: "")
                 }
             } catch {
                 LineWriter.standardError.write("rustfs-metadata: \(error)")
-                throw error.isOfFile ? ExitCode.badData : ExitCode.cannotRun
+                if (error as? TransferError)?.kind == .usage { throw ExitCode.validationFailure }
+                throw (error as? BackupError)?.isOfFile == true ? ExitCode.badData : ExitCode.cannotRun
             }
         }
     }

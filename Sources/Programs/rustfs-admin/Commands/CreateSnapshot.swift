@@ -41,6 +41,9 @@ struct CreateSnapshot: AdminCommand {
     @Option(help: ArgumentHelp("With --to: leave out the bodies that this full snapshot has.", valueName: "location"))
     var base: String?
 
+    @Flag(help: "Read all of the base first, and fail if it is damaged.")
+    var verifyBase = false
+
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
@@ -65,6 +68,7 @@ struct CreateSnapshot: AdminCommand {
     func validate() throws {
         guard (to == nil) != (path == nil) else { throw ValidationError("Specify either --to or --path.") }
         if base != nil, to == nil { throw ValidationError("--base needs --to.") }
+        if verifyBase, base == nil { throw ValidationError("--verify-base needs --base.") }
         if withoutData, withData || selfContained || base != nil {
             throw ValidationError("--without-data cannot be combined with --with-data, --self-contained or --base.")
         }
@@ -90,7 +94,12 @@ struct CreateSnapshot: AdminCommand {
     private func download(_ target: String, from client: AdminClient) async throws {
         let location = try SnapshotLocation(target).naming(atSeconds: Date().timeIntervalSince1970, isDifferential: base != nil)
         var known: [UInt8]?
-        if let base { known = try await SnapshotInput(SnapshotLocation(base), s3: s3).readAsBase().encode() }
+        if let base {
+            let meter = TransferMeter()
+            defer { meter.clear() }
+            let input = try await SnapshotInput(SnapshotLocation(base), s3: s3, meter: meter)
+            known = try await input.readAsBase(verifying: verifyBase).encode()
+        }
         var query = "with_data=\(hasData)&self_contained=\(selfContained)&skip_lost=\(skipLost)"
         query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
         if let rateMib { query += "&rate_mib=\(rateMib)" }
