@@ -224,6 +224,7 @@ paths:
         - { name: without_claim, in: query, schema: { type: boolean, default: false } }
         - { name: rate_mib, in: query, schema: { type: integer, minimum: 1, maximum: 100000, default: 32 } }
         - { name: consistency, in: query, schema: { type: string, enum: [linearizable, eventual], default: linearizable } }
+        - { name: upload_mark, in: query, description: "A random value in the user metadata of the multipart upload that will store the snapshot. If this cluster has that upload, the request fails with InvalidPath.", schema: { type: string, maxLength: 64 } }
       requestBody:
         description: For a differential snapshot, the description of its base (formats/backup.md).
         content: { application/octet-stream: { schema: { type: string } } }

@@ -11,6 +11,8 @@ package struct BackupRequest: Hashable, Sendable {
     package var isSelfContained = false
     /// Leaves out the bodies that this full backup has. It implies `withData`, and `isSelfContained` if the base is.
     package var base: BackupBase?
+    /// A value in the user metadata of the S3 upload that receives the backup.
+    package var uploadMark: String?
     /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
     package var skipsLost = false
     /// Works while an outside store is down, but the file is usable only until the horizon passes it.

@@ -7,8 +7,8 @@ import TextFormats
 package struct S3File: Sendable {
     package struct Upload: Sendable {
         package let id: String
-        /// Stored with the object, to recognize it when the answer to the completion is lost.
-        fileprivate let mark: String
+        /// Random user metadata, which identifies the upload, and the object when the answer to the completion is lost.
+        package let mark: String
     }
 
     /// The completion failed, but may have created the object or may still do so.

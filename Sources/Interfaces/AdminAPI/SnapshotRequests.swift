@@ -27,12 +27,15 @@ struct SnapshotRequests: SnapshotAdministration {
 
     /// - Parameter base: an encoded `BackupBase`; empty for a full snapshot.
     func start(
-        _ request: SnapshotFileRequest, base: [UInt8] = [], sink: BackupSink? = nil
+        _ request: SnapshotFileRequest, base: [UInt8] = [], uploadMark: String? = nil, sink: BackupSink? = nil
     ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
         var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
         backup.skipsLost = request.skipLost ?? false
         backup.skipsClaim = request.withoutClaim ?? false
         backup.isSelfContained = request.selfContained ?? false
+        backup.uploadMark = uploadMark
+        // If the cluster has just accepted that upload, it has a leader, and this node can catch up to see it.
+        if uploadMark != nil, request.consistency == .eventual { try? await node.administrator.awaitStateForBackup() }
         if let rate = request.rateMib { backup.bytesPerSecond = rate << 20 }
         try await node.administering { () async throws(AdministrationError) in
             try await node.administrator.awaitStateForBackup(mayLag: request.consistency == .eventual)

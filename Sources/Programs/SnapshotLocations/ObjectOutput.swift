@@ -17,6 +17,8 @@ struct ObjectOutput: SnapshotOutput {
         do { upload = try await file.beginUpload() } catch { throw Self.failure(error, file, name) }
     }
 
+    var uploadMark: String? { upload.mark }
+
     mutating func expect(_ byteCount: UInt64) throws {
         partByteCount = try UploadPart.byteCount(forFileOf: byteCount, atLeast: partByteCount)
     }

@@ -4,6 +4,8 @@ import Glibc
 
 /// Takes a snapshot from front to back. A file or an object gets its name only in `finish`, and never replaces another.
 package protocol SnapshotOutput {
+    /// Lets a node recognize an upload to its own cluster. Nil unless the output is an S3 object.
+    var uploadMark: String? { get }
     /// Before the first write.
     mutating func expect(_ byteCount: UInt64) throws
     mutating func write(_ bytes: [UInt8]) async throws
@@ -30,6 +32,7 @@ extension SnapshotLocation {
 
 private struct PipeOutput: SnapshotOutput {
     let descriptor = Descriptor(STDOUT_FILENO, name: "standard output")
+    let uploadMark: String? = nil
 
     func expect(_ byteCount: UInt64) {}
     func write(_ bytes: [UInt8]) async throws { try await descriptor.write(bytes) }
@@ -41,6 +44,7 @@ private struct PipeOutput: SnapshotOutput {
 }
 
 private struct FileOutput: SnapshotOutput {
+    let uploadMark: String? = nil
     private let directory: String
     private let writer: BackupWriter
 

@@ -14,7 +14,7 @@ package enum TransferRoute: String, CaseIterable, Sendable {
 
     fileprivate var parameters: Set<String> {
         switch self {
-        case .download: ["with_data", "self_contained", "skip_lost", "without_claim", "rate_mib", "consistency"]
+        case .download: ["with_data", "self_contained", "skip_lost", "without_claim", "rate_mib", "consistency", "upload_mark"]
         case .confirm: ["id", "timeout_ms"]
         case .upload: ["skip_lost", "base_bytes"]
         }
@@ -73,7 +73,7 @@ extension AdminService {
         if options.withData == false, options.skipLost == true || options.selfContained == true || !base.isEmpty {
             throw .malformed("skip_lost, self_contained and a base cannot be combined with with_data=false.")
         }
-        let export = try await StreamedExport(options, base: base, on: node, noting: downloads)
+        let export = try await StreamedExport(options, base: base, uploadMark: call.query["upload_mark"], on: node, noting: downloads)
         note(.download, request, caller, "started", "bytes=\(export.byteCount)")
         let body = HTTPResponseBody.streamed(byteCount: export.byteCount) { writer in
             do throws(AdminError) {

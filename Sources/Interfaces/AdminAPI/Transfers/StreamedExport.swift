@@ -15,11 +15,11 @@ final class StreamedExport: Sendable {
 
     /// Returns with the first piece, so that most failures still get an error response.
     init(
-        _ options: SnapshotFileRequest, base: [UInt8], on node: AdministeredNode, noting downloads: FinishedDownloads
+        _ options: SnapshotFileRequest, base: [UInt8], uploadMark: String?, on node: AdministeredNode, noting downloads: FinishedDownloads
     ) async throws(AdminError) {
         let (pieces, giving) = AsyncStream<[UInt8]>.makeStream()
         let (waiting, turns) = AsyncStream<Void>.makeStream()
-        let task = try await SnapshotRequests(node: node).start(options, base: base) { bytes in
+        let task = try await SnapshotRequests(node: node).start(options, base: base, uploadMark: uploadMark) { bytes in
             giving.yield(bytes)
             guard await waiting.nextElement() != nil else { throw ClientLeft() }
         }

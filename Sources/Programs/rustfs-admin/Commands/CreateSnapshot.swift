@@ -103,7 +103,9 @@ struct CreateSnapshot: AdminCommand {
         var query = "with_data=\(hasData)&self_contained=\(selfContained)&skip_lost=\(skipLost)"
         query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
         if let rateMib { query += "&rate_mib=\(rateMib)" }
-        var download = SnapshotDownload(from: client, to: try await makeOutput(at: location, outside: client))
+        let output = try await location.makeOutput(s3: s3, partByteCount: partMib << 20)
+        if let mark = output.uploadMark { query += "&upload_mark=\(mark)" }
+        var download = SnapshotDownload(from: client, to: output)
         let file = try await download.run(query: query, base: known)
         let (header, node) = (file.header, download.node)
         var export = SnapshotExportDocument(
@@ -124,32 +126,6 @@ struct CreateSnapshot: AdminCommand {
         do throws(AdminFailure) {
             _ = try await node.ask(.POST, "/metadata/snapshots/confirm?id=\(file.end.id)", seconds: 60)
         } catch { Console.warn("rustfs-admin: warning: it is not recorded as the last good backup. \(error.message)") }
-    }
-
-    /// Addresses cannot tell which cluster serves a bucket, so this checks whether the new upload appears in ours.
-    private func makeOutput(at location: SnapshotLocation, outside cluster: AdminClient) async throws -> any SnapshotOutput {
-        let before = try? await uploadCount(at: location, in: cluster)
-        let output = try await location.makeOutput(s3: s3, partByteCount: partMib << 20)
-        guard let before, let after = try? await uploadCount(at: location, in: cluster), after > before else { return output }
-        do { try await output.abandon() } catch { Console.warn("rustfs-admin: warning: \(error)") }
-        throw AdminFailure.usage(
-            "\(location) is in the cluster that it backs up, and would be lost with it. Use another S3 server.")
-    }
-
-    /// A lifecycle preview is the only admin call that finds uploads. It changes nothing.
-    private func uploadCount(at location: SnapshotLocation, in cluster: AdminClient) async throws -> UInt64? {
-        guard case .object(let bucket, let key) = location else { return nil }
-        // Usually there is no such bucket, and the audit trail is spared a failed preview.
-        _ = try await cluster.ask(.GET, "/buckets/\(bucket)/info", seconds: 10)
-        let prefix = String(decoding: try JSONEncoder().encode(key), as: UTF8.self)
-        var request = LifecyclePreviewRequest(bucket: bucket)
-        request.inDays = 3
-        request.rules = """
-            {"Rules": [{"Status": "Enabled", "Filter": {"Prefix": \(prefix)},
-            "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}]}
-            """
-        let answer = try await cluster.ask(.POST, "/lifecycle/preview", body: AdminJSON.encode(request), seconds: 10)
-        return try AdminClient.decode(LifecyclePreviewDocument.self, answer).totals.uploads
     }
 
     private func write(_ path: String, on node: AdminClient) async throws(AdminFailure) {
