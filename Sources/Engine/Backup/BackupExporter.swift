@@ -213,6 +213,7 @@ package final class BackupExporter: Sendable {
             }
             let skipsLost = request.withData && request.skipsLost
             let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
+            claim = claim?.omitting(lostStores)
             await claim?.dropLeftovers(logger)
             var lost: [LostObject] = []
             let bodies = skipsLost ? try await lostBodies(of: exported, in: lostStores, request, threads) : []

@@ -1,6 +1,7 @@
 import BodyIdentity
 package import Engines
 package import FileAccess
+import KeyValueStore
 package import Logging
 package import MetadataState
 import NIOCore
@@ -200,6 +201,11 @@ package struct BackupRestore: Sendable {
             begun = proof
             try await proof.claim()
             try await proof.run(damaged: damaged, keys: { keys })
+            if proof.findings.rescuedCount > 0 {
+                // The header does not count the outside bodies that now come from the base.
+                let needed = try BackupFigures(of: store.store.makeSnapshot()).framedBodyByteCount
+                try BackupError.requireSpace(needed, at: target.objectDataPath, fileSystem)
+            }
             let baseReader = base.map { BackupReader($0, damaged: damaged, threads: threads) }
             try await writeBodies(of: file, reader, baseReader, movedCount: proof.movedCount, store, threads)
             var restored = file.summary

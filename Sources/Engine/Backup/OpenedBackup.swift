@@ -30,6 +30,11 @@ package struct OpenedBackup: Sendable {
         case feed(FeedReader)
     }
 
+    /// With their magic numbers.
+    private static let compressors: [String: [UInt8]] = [
+        "gzip": [0x1F, 0x8B], "zstd": [0x28, 0xB5, 0x2F, 0xFD], "xz": [0xFD, 0x37, 0x7A, 0x58], "bzip2": [0x42, 0x5A, 0x68],
+    ]
+
     package let path: String
     package let header: BackupHeader
     private let input: Input
@@ -139,6 +144,9 @@ package struct OpenedBackup: Sendable {
         let magic = BackupFormat.headerMagic
         guard head.starts(with: magic.prefix(head.count)) else {
             if hasEnd { throw .damaged(path: path, reason: "its magic number is wrong") }
+            if let tool = compressors.first(where: { head.starts(with: $0.value) })?.key {
+                throw .foreign(path: path, reason: "it is compressed, so unpack it first with `\(tool) -d`")
+            }
             throw .foreign(path: path, reason: "its magic number is wrong")
         }
         if head.isEmpty { throw .foreign(path: path, reason: "it is empty") }

@@ -78,6 +78,12 @@ struct StateClaim: Sendable {
         return lost
     }
 
+    /// What `take` has placed. Nil if no store is left.
+    func omitting(_ lost: Set<String>) -> StateClaim? {
+        let rest = stores.filter { !lost.contains($0.record.name) }
+        return rest.isEmpty ? nil : StateClaim(taking: taking, lineages: lineages, suffix: suffix, stores: rest)
+    }
+
     /// Drops the claims that this node's crashed backups have left. No file relies on them, and a node runs one backup at a time.
     func dropLeftovers(_ logger: Logger) async {
         for (record, client) in stores where !suffix.isEmpty {

@@ -93,6 +93,9 @@ package struct SnapshotInput: Sendable {
         case .file(let path):
             do { descriptor = try await Descriptor.reading(path) } catch { throw TransferError(.unreadable, "\(error)") }
         case .object(let bucket, let key):
+            if key.isEmpty || key.hasSuffix("/") {
+                throw TransferError(.usage, "\(name) is a prefix. Add the name of one snapshot; `aws s3 ls` lists them.")
+            }
             let file = try await s3.file(bucket: bucket, key: key)
             do {
                 let (stream, byteCount) = try await file.download()

@@ -64,6 +64,9 @@ struct Restore: AsyncParsableCommand {
             OfflineAudit.write(
                 "restore", directory: dataDir, target: "from=\(source) lost=\(file.lost.count + file.findings.keyless.count)")
             var lines = BackupReport(file, isVerified: true).lines
+            if file.findings.damagedCount > 0 {
+                lines[lines.count - 1] = "checked   the backup has damaged bodies (\(file.findings.damagedCount) in all), but no object is lost"
+            }
             if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
             for line in lines { print(line) }
             for object in file.lost { print(LostObjectDocument(object).line) }
@@ -95,7 +98,7 @@ struct Restore: AsyncParsableCommand {
     /// No error: the directory may be moved or mounted there later.
     private func warnOfOtherDirectory() {
         guard let config,
-            let loaded = try? ServerConfiguration.load(file: config, environment: ProcessInfo.processInfo.environment)
+            let loaded = try? ServerConfiguration.load(file: config, environment: ServerConfiguration.offlineEnvironment)
         else { return }
         func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
         let configured = loaded.configuration.dataDirectory
@@ -123,10 +126,15 @@ extension EngineConfiguration {
 }
 
 extension ServerConfiguration {
+    /// An operator's shell has the admin token for `rustfs-admin`. It is not needed here, and would conflict with the file's.
+    fileprivate static var offlineEnvironment: [String: String] {
+        ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RUSTFS_ADMIN_TOKEN") }
+    }
+
     fileprivate static func offline(file: String?, dataDirectory: String) throws -> ServerConfiguration {
         do throws(InvalidConfiguration) {
             let loaded = try ServerConfiguration.load(
-                file: file, environment: ProcessInfo.processInfo.environment, flags: ["--data": dataDirectory])
+                file: file, environment: offlineEnvironment, flags: ["--data": dataDirectory])
             return loaded.configuration
         } catch {
             LineWriter.standardError.write(error.description)

@@ -4,6 +4,8 @@ package import MetadataState
 package struct RestoreFindings: Hashable, Sendable {
     /// Bodies that were taken from another place than the one in the snapshot.
     package var rescuedCount = 0
+    /// Bodies that fail their checksums in the file or its base, whether or not they were needed.
+    package var damagedCount = 0
     /// Objects that were kept although their keys do not open them. A key can come back.
     package var keyless: [LostObject] = []
     /// Encrypted objects whose kind of key the program was not given.

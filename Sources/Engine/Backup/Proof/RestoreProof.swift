@@ -66,6 +66,7 @@ package struct RestoreProof: Sendable {
         damaged: Set<BodyID>, keys: () -> (any KeyProbe)?, progress: (Int) -> Void = { _ in }
     ) async throws(BackupError) {
         let stores = finder.stores
+        findings.damagedCount = damaged.count
         // What can refuse the restore comes before a whole store is duplicated.
         let hasKeys = try await proveKeys(with: keys())
         if isForked, !finder.skipsLost {

@@ -158,10 +158,21 @@ package final class OutsideCollector: Sendable {
 
     // MARK: For the operator
 
+    /// A restore leaves a wiped store registered, but with nothing in it. Its claims are gone with its marker.
+    private func isWipedAndUnused(_ store: String) async throws(EngineError) -> Bool {
+        guard let state = try engine.publication.view().outside, let record = state[store: store],
+            !state.neededStores.contains(store), record.released.count == 0
+        else { return false }
+        let client = try engine.outside.store(named: store)
+        let hasMarker = try await OutsideMarker.exists(record.id, in: client, named: store)
+        return !hasMarker
+    }
+
     /// The claims in all lineages, also those of other clusters that share a store.
     package func claims(in only: String? = nil) async throws(EngineError) -> [(store: String, claim: OutsideClaim)] {
         var claims: [(store: String, claim: OutsideClaim)] = []
         for store in settings.stores.map(\.name) where only == nil || store == only {
+            if try await isWipedAndUnused(store) { continue }
             let owed = try engine.publication.view().outside?.lineages[store: store].owedClaims ?? []
             let found = try await perform(LineageSurvey.all, in: store).flatMap(\.claims)
             let unwritten = owed.filter { claim in !found.contains { $0.keys == claim.keys } }
@@ -175,6 +186,7 @@ package final class OutsideCollector: Sendable {
     )] {
         var found: [(store: String, lineage: OutsideID, role: String)] = []
         for store in settings.stores.map(\.name) where only == nil || store == only {
+            if try await isWipedAndUnused(store) { continue }
             let surveys = try await perform(LineageSurvey.all, in: store)
             let known = try await engine.view(.linearizable).outside?.lineages
             for survey in surveys {
@@ -208,6 +220,7 @@ package final class OutsideCollector: Sendable {
         for store in settings.stores.map(\.name) {
             do throws(EngineError) {
                 count += try await dropOwedClaims(named: name, in: store)
+                if try await isWipedAndUnused(store) { continue }
                 count += try await perform(OutsideClaim.drop(name), in: store)
             } catch {
                 failures.append("the claim may remain in \(store), so repeat this once that store works: \(error.detail)")

@@ -26,6 +26,11 @@ struct DeleteSnapshot: AdminCommand {
     var yes = false
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
+        if path.contains("://") {
+            throw .usage(
+                "This command deletes only local files. Delete the object with an S3 client. If `snapshot inspect` shows that it has a claim, also run `rustfs-admin store drop-claim`."
+            )
+        }
         let file = URL(fileURLWithPath: path).standardizedFileURL
         let claim: String?
         do throws(BackupError) { claim = try BackupReport(inspecting: file.path, isQuick: true).claim } catch {
