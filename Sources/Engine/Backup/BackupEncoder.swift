@@ -45,16 +45,24 @@ final class BackupEncoder: Sendable {
         for file in header.files { try await copy("\(directory)/\(file.name)", byteCount: file.byteCount) }
     }
 
-    func write(_ body: StoredBody, from copy: OutsideCopy?) async throws(BackupError) {
+    /// - Parameter fetched: its chunks, if they have been read already.
+    func write(_ body: StoredBody, from copy: OutsideCopy?, fetched: [[UInt8]]?) async throws(BackupError) {
         var head: [UInt8] = []
         for number in [body.id.origin, body.id.sequence, body.length] { head.appendLittleEndian(number) }
         head.appendLittleEndian(BackupFormat.checksum(head))
         try await emit(head) {}
         var checksums: [UInt32] = []
-        try await source.read(body, from: copy, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
+        func append(_ bytes: [UInt8]) async throws(BackupError) {
             let first = UInt64(checksums.count)
             checksums += try await emit(bytes) { BodyFormat.blockChecksums(bytes, id: body.id, firstBlock: first) }
             try await pace.spendOrStop(bytes.count)
+        }
+        if let fetched {
+            for bytes in fetched { try await append(bytes) }
+        } else {
+            try await source.read(body, from: copy, chunkByteCount: Self.chunkByteCount) { bytes, _ async throws(BackupError) in
+                try await append(bytes)
+            }
         }
         try await emit(checksums: checksums + [BodyFormat.tableChecksum(checksums)])
     }

@@ -324,13 +324,14 @@ package final class BackupExporter: Sendable {
         let encoder = BackupEncoder(to: target, from: source, pace: ByteRateLimiter(request), threads: threads) {
             [self] byteCount in change { $0.writtenByteCount = byteCount }
         }
+        var bodies = BodyReadAhead(from: source, to: encoder) { source.bodies.lifetimes.unreserve(reservation, through: $0) }
         do throws(BackupError) {
             try await encoder.writeState(header, in: exported.directory)
             if header.hasBodies {
                 try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
-                    try await encoder.write(body, from: copy)
-                    source.bodies.lifetimes.unreserve(reservation, through: body.id)
+                    try await bodies.add(body, from: copy)
                 }
+                try await bodies.finish()
             }
             if case .file(let writer) = target {
                 try await checking(exported, threads) { [self] () throws(BackupError) in
@@ -343,6 +344,7 @@ package final class BackupExporter: Sendable {
             }
             return BackupFile(header, encoder.end, path: request.path)
         } catch {
+            await bodies.abandon()
             if case .file(let writer) = target { _ = await threads.runBlocking { writer.abandon() } }
             throw error
         }
