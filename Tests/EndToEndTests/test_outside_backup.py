@@ -136,7 +136,6 @@ def test_a_self_contained_restore_during_an_outage_harms_no_claimed_backup(make,
     del saved[whole]["/far/a"]
     for _ in range(3):
         collect(node, outside)
-    print(ask(node, "GET", "/claims"), ask(node, "GET", "/stores"), outside.keys())
     for each in node.cluster.nodes:
         expect(each, saved[whole])
     heir = make()

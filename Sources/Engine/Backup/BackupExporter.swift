@@ -203,7 +203,9 @@ package final class BackupExporter: Sendable {
         var claim: StateClaim?
         do throws(BackupError) {
             if let mark = request.uploadMark {
-                try await checking(exported, threads) { [exported] () throws(BackupError) in try exported.refuseUpload(marked: mark) }
+                try await checking(exported, threads) { [exported] () throws(BackupError) in
+                    try exported.refuseUpload(marked: mark)
+                }
             }
             let (snapshot, created) = (exported.snapshot, clock())
             claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) -> StateClaim? in

@@ -86,7 +86,9 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         bodiesInFile = header.bodyCount
         fingerprint = header.obstacleAsBase == nil ? header.fingerprint.hexadecimal : nil
         base = header.base.map {
-            Base(fingerprint: $0.fingerprint.hexadecimal, created: Self.date($0.created), index: $0.index, verified: isVerified && withBase)
+            Base(
+                fingerprint: $0.fingerprint.hexadecimal, created: Self.date($0.created), index: $0.index,
+                verified: isVerified && withBase)
         }
         outsideStores = header.outside?.stores.map {
             OutsideStore(name: $0.name, id: "\($0.id)", bodies: $0.bodies.count, bodyBytes: $0.bodies.bytes)
@@ -111,7 +113,8 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(BackupError) {
         let opened = try OpenedBackup(opening: path, fileSystem: fileSystem)
-        try self.init(inspecting: opened, base: nil, isQuick: isQuick, temporaryDirectory: temporaryDirectory, fileSystem: fileSystem)
+        try self.init(
+            inspecting: opened, base: nil, isQuick: isQuick, temporaryDirectory: temporaryDirectory, fileSystem: fileSystem)
     }
 
     /// The same for a backup from anywhere, and its base if one is given. With a feed, it must not be called from a task.

@@ -65,7 +65,8 @@ struct Restore: AsyncParsableCommand {
                 "restore", directory: dataDir, target: "from=\(source) lost=\(file.lost.count + file.findings.keyless.count)")
             var lines = BackupReport(file, isVerified: true).lines
             if file.findings.damagedCount > 0 {
-                lines[lines.count - 1] = "checked   the backup has damaged bodies (\(file.findings.damagedCount) in all), but no object is lost"
+                lines[lines.count - 1] =
+                    "checked   the backup has damaged bodies (\(file.findings.damagedCount) in all), but no object is lost"
             }
             if !file.lost.isEmpty { lines[lines.count - 1] = "checked   everything is intact, except for these objects" }
             for line in lines { print(line) }

@@ -73,7 +73,8 @@ extension AdminService {
         if options.withData == false, options.skipLost == true || options.selfContained == true || !base.isEmpty {
             throw .malformed("skip_lost, self_contained and a base cannot be combined with with_data=false.")
         }
-        let export = try await StreamedExport(options, base: base, uploadMark: call.query["upload_mark"], on: node, noting: downloads)
+        let export = try await StreamedExport(
+            options, base: base, uploadMark: call.query["upload_mark"], on: node, noting: downloads)
         note(.download, request, caller, "started", "bytes=\(export.byteCount)")
         let body = HTTPResponseBody.streamed(byteCount: export.byteCount) { writer in
             do throws(AdminError) {

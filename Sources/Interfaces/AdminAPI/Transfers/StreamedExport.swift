@@ -15,7 +15,8 @@ final class StreamedExport: Sendable {
 
     /// Returns with the first piece, so that most failures still get an error response.
     init(
-        _ options: SnapshotFileRequest, base: [UInt8], uploadMark: String?, on node: AdministeredNode, noting downloads: FinishedDownloads
+        _ options: SnapshotFileRequest, base: [UInt8], uploadMark: String?, on node: AdministeredNode,
+        noting downloads: FinishedDownloads
     ) async throws(AdminError) {
         let (pieces, giving) = AsyncStream<[UInt8]>.makeStream()
         let (waiting, turns) = AsyncStream<Void>.makeStream()
