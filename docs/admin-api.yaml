@@ -717,6 +717,19 @@ paths:
       responses:
         "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Diagnosis" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /trace:
+    post:
+      summary: Poll the members for their finished requests
+      description: |
+        Needs the token or a client certificate, even on a loopback address, but no quorum. Waits 2 seconds for the other members.
+        The first poll starts a trace. Polls with the same id, filters, credentials and client address continue it, through any
+        node. It ends with `stop`, or 15 seconds after the last poll.
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/TracePoll" } } }
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Trace" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /workers:
     get:
       summary: List this node's background workers
@@ -1910,6 +1923,40 @@ components:
         version_id: { type: string }
         upload_id: { type: string }
         part_number: { type: integer }
+    TracePoll:
+      type: object
+      description: At most 8 KiB. A request must pass all filters, and match one value of each list.
+      required: [id]
+      additionalProperties: false
+      properties:
+        id: { type: string, minLength: 1, maxLength: 64, description: Choose a random one for each trace. }
+        nodes: { type: array, items: { type: integer, minimum: 1 }, description: The members to ask. Defaults to all. }
+        skip: { type: array, items: { type: integer, minimum: 1 }, description: The members not to ask. }
+        stop: { type: boolean, default: false }
+        interfaces: { type: array, items: { type: string, enum: [s3, iam, sts, grpc, admin, console] } }
+        operations: { type: array, items: { type: string } }
+        users: { type: array, items: { type: string }, description: User names or access key ids. }
+        statuses: { type: array, items: { type: string }, description: Like 404 or 5xx. }
+        bucket: { type: string }
+        prefix: { type: string }
+        errors: { type: boolean, default: false }
+        min_duration_ms: { type: integer, minimum: 0 }
+    Trace:
+      type: object
+      required: [batches]
+      properties:
+        batches:
+          type: array
+          items:
+            type: object
+            required: [node, state, total, lines, has_more]
+            properties:
+              node: { type: integer }
+              state: { type: string, enum: [tracing, busy, silent], description: A busy node already serves 8 traces. A silent one did not answer or had no trace to stop. }
+              run: { type: string, description: Changes when the node has had to start the trace again. }
+              total: { type: integer, description: The lines of this run that were sent or dropped so far. Subtract those that you received to count the lost ones. }
+              lines: { type: array, items: { type: string }, description: Each is a JSON object in the format of the access log. }
+              has_more: { type: boolean, description: Poll again at once. }
     Diagnosis:
       type: object
       required: [reports]

@@ -4,7 +4,7 @@ import MetadataState
 
 /// A single node answers with the documents of a cluster, so that the same tools can read them.
 extension LocalEngine {
-    private static let nodeID: UInt64 = 1
+    static let nodeID: UInt64 = 1
 
     func statusDocument() async -> ClusterStatusDocument {
         let (status, found) = (status(), await integrity.status())

@@ -52,6 +52,8 @@ package struct RequestFields {
         self.values = values
     }
 
+    func has(_ name: String) -> Bool { values[name] != nil }
+
     func isNull(_ name: String) -> Bool { if case .other(isNull: true) = values[name] { true } else { false } }
 
     func nodeID(_ name: String) throws(AdminError) -> UInt64 {

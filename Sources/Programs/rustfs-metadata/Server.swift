@@ -307,6 +307,7 @@ extension Node {
         observed.observations.loaded = server.loaded
         observed.observations.recentRequests = { history.recent }
         observed.observations.isMasterKeyMissing = { backend.s3Handler.iam.isMasterKeyMissing }
+        observed.observations.traces = Traces(server.requests, logger: logger)
         let node = observed
         server.metrics.registerCollector { await node.samples() }
         server.metrics.registerCollector { node.workerSamples() + node.disks.samples }
@@ -327,6 +328,7 @@ extension Node {
         }
         let admin = configuration.admin.address
         service(at: admin).answerReportCalls()
+        service(at: admin).answerTraceCalls()
         guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil, node.disks) }
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }

@@ -4,38 +4,68 @@ import Raft
 import ReplicaCore
 import Synchronization
 
-/// Members ask each other for reports about themselves, which needs no leader. See "Calls" in docs/formats/peer-frames.md.
+/// Members ask each other for reports and traces, which needs no leader. See "Calls" in docs/formats/peer-frames.md.
 extension ReplicatedEngine {
+    /// The answer is nil if none came in time.
+    package typealias PeerAnswer = (node: UInt64, answer: [UInt8]?)
+
+    package var nodeNumber: UInt64 { node.identity.node.rawValue }
+
     package func answerReportCalls(_ report: @escaping @Sendable () async -> [UInt8]) {
         node.ownReport.withLock { $0 = report }
     }
 
+    package func answerTraceCalls(_ answer: @escaping @Sendable ([UInt8]) -> [UInt8]) {
+        node.ownTrace.withLock { $0 = answer }
+    }
+
     /// Of the other members that answer in time.
     package func reportsOfPeers(timeoutMilliseconds: Int64) async -> [[UInt8]] {
+        await callPeers([RaftNode.reportCallCode], timeoutMilliseconds, { _ in true }).compactMap { $0.answer }
+    }
+
+    package func tracePeers(_ poll: [UInt8], timeoutMilliseconds: Int64, where isAsked: @Sendable (UInt64) -> Bool) async
+        -> [PeerAnswer]
+    {
+        await callPeers([RaftNode.traceCallCode] + poll, timeoutMilliseconds, isAsked)
+    }
+
+    private func callPeers(_ question: [UInt8], _ milliseconds: Int64, _ isAsked: @Sendable (UInt64) -> Bool) async
+        -> [PeerAnswer]
+    {
         let known = node.loop.submit { [node] in node.replica.local.members }
         guard let members = try? await known.get() else { return [] }
         let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
-        return await withTaskGroup(of: [UInt8]?.self) { group in
-            for member in members where member.node != node.identity.node {
+        return await withTaskGroup(of: PeerAnswer.self) { group in
+            for member in members where member.node != node.identity.node && isAsked(member.node.rawValue) {
                 group.addTask {
-                    await caller.call(PeerContact(member), [RaftNode.reportCallCode], timeoutMilliseconds: timeoutMilliseconds)
+                    let answer = await caller.call(PeerContact(member), question, timeoutMilliseconds: milliseconds)
+                    return (node: member.node.rawValue, answer: answer)
                 }
             }
-            var reports: [[UInt8]] = []
-            for await case let report? in group { reports.append(report) }
-            return reports
+            var answers: [PeerAnswer] = []
+            for await answer in group { answers.append(answer) }
+            return answers
         }
     }
 }
 
 extension RaftNode {
     fileprivate static let reportCallCode: UInt8 = 131
+    fileprivate static let traceCallCode: UInt8 = 132
 
     /// Nil: it is another call, or this node makes no reports.
     func answerReportCall(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
+        if question.first == Self.traceCallCode, let trace = ownTrace.withLock({ $0 }) {
+            return answerOffLoop { trace(Array(question.dropFirst())) }
+        }
         guard question == [Self.reportCallCode], let report = ownReport.withLock({ $0 }) else { return nil }
+        return answerOffLoop(report)
+    }
+
+    private func answerOffLoop(_ answer: @escaping @Sendable () async -> [UInt8]) -> EventLoopFuture<[UInt8]> {
         let promise = loop.makePromise(of: [UInt8].self)
-        if !promotion.spawn({ _ in promise.succeed(await report()) }) { promise.fail(CancellationError()) }
+        if !promotion.spawn({ _ in promise.succeed(await answer()) }) { promise.fail(CancellationError()) }
         return promise.futureResult
     }
 }

@@ -76,6 +76,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     let leaseCalls = Mutex(LeaseCalls())
     let hasKey = Mutex<(@Sendable (String) async -> Bool?)?>(nil)
     let ownReport = Mutex<(@Sendable () async -> [UInt8])?>(nil)
+    let ownTrace = Mutex<(@Sendable ([UInt8]) -> [UInt8])?>(nil)
     let keySamples = Mutex<[UInt8]?>(nil)
     let metrics: ReplicationMetrics
     let bodies: BodyExchange

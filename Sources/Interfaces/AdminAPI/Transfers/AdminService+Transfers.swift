@@ -3,20 +3,22 @@ import Backup
 import HTTP1Server
 import NIOHTTP1
 
-/// The routes that move snapshots. They read or replace all data, so they need the token or a certificate even on a loopback
-/// address. The console does not offer them, because the right to administer a cluster includes no access to objects or keys.
+/// The routes that move snapshots and traces. They reach every tenant's data, so they need the token or a certificate even on a
+/// loopback address. The console does not offer them: the right to administer a cluster includes no access to objects or keys.
 package enum TransferRoute: String, CaseIterable, Sendable {
     case download = "/metadata/snapshots/download"
     case confirm = "/metadata/snapshots/confirm"
     case upload = "/metadata/restores/upload"
+    case trace = "/trace"
 
-    fileprivate var action: String { "\(self)-snapshot" }
+    var action: String { self == .trace ? "trace" : "\(self)-snapshot" }
 
     fileprivate var parameters: Set<String> {
         switch self {
         case .download: ["with_data", "self_contained", "skip_lost", "without_claim", "rate_mib", "consistency", "upload_mark"]
         case .confirm: ["id", "timeout_ms"]
         case .upload: ["skip_lost", "base_bytes"]
+        case .trace: []
         }
     }
 }
@@ -33,9 +35,12 @@ extension AdminService {
                     .methodNotAllowed, "MethodNotAllowed", "This path allows only POST.", headers: ["Allow": "POST"])
             }
             guard credentials.token != nil || credentials.acceptsCertificates else {
+                let reason =
+                    route == .trace
+                    ? "A trace shows every tenant's requests, so it" : "A snapshot holds all data, so transferring one"
                 throw AdminError(
                     .forbidden, "CredentialsRequired",
-                    "A snapshot holds all data, so transferring one needs credentials, even on a loopback address: set admin.token_file (or admin.token), or admin.tls.client_ca_file."
+                    "\(reason) needs credentials, even on a loopback address: set admin.token_file (or admin.token), or admin.tls.client_ca_file."
                 )
             }
             caller = try await credentials.check(request)
@@ -48,6 +53,7 @@ extension AdminService {
             switch route {
             case .download: return try await download(request, call)
             case .upload: return try await upload(request, call)
+            case .trace: return try await trace(request, call)
             case .confirm:
                 let id = try await downloads.confirm(call.query["id"], on: call.node)
                 note(route, request, caller, "done", "id=\(id)")
