@@ -1618,6 +1618,7 @@ components:
               total_bytes: { type: integer, minimum: 0 }
               required_bytes: { type: integer, minimum: 0, description: The disk is full with less free space. }
               state: { type: string, enum: [ok, low, full] }
+              inodes_left: { type: integer, minimum: 0, description: Present only if the file system is running out of inodes. }
         recent_requests:
           type: object
           description: The S3 requests on this node in the last five minutes.
@@ -1633,7 +1634,7 @@ components:
             type: object
             required: [name, setting, state, expires, expires_in_seconds, serial]
             properties:
-              name: { type: string, enum: [s3, admin, admin_client_ca, peer, peer_ca] }
+              name: { type: string, description: "Such as `s3` or `store_ca/NAME`. operations/certificates.md lists them all." }
               setting: { type: string, description: The configuration key of its file. }
               state: { type: string, enum: [valid, expiring, expired] }
               expires: { type: string, description: An RFC 3339 time. }

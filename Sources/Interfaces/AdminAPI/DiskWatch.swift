@@ -62,8 +62,10 @@ package final class DiskWatch: Sendable {
             // With project quotas, directories of one device have sizes of their own.
             guard seen.insert([UInt64(file.st_dev), UInt64(system.f_blocks)]).inserted else { return nil }
             func bytes(_ blocks: UInt) -> UInt64 { UInt64(clamping: UInt128(blocks) * UInt128(system.f_frsize)) }
-            return DiskDocument(
+            var disk = DiskDocument(
                 name: name, freeBytes: bytes(system.f_bavail), totalBytes: bytes(system.f_blocks), reservedBytes: reservedBytes)
+            disk.noteInodes(free: UInt64(system.f_favail), total: UInt64(system.f_files))
+            return disk
         }
     }
 }

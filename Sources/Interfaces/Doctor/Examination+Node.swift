@@ -15,6 +15,13 @@ extension Examination {
         if let requests = own.recentRequests, requests.isAlarming {
             add(.warning, .health, on: id, "\(requests.line) Its log has the causes.", see: "monitor.md#requests-fail")
         }
+        // Early releases report neither.
+        if own.lifecycle == nil, own.programVersion != nil, own.reason == nil {
+            add(
+                .warning, .health, on: id,
+                "It was slow to read its state, so outside stores, quotas and lifecycle were not checked. Run the doctor again.",
+                see: "doctor.md#nodes-that-send-no-report")
+        }
         if own.lifecycle?.paused == true {
             add(
                 .warning, .workers, "Lifecycle is paused, so nothing expires. Run `rustfs-admin lifecycle resume`.",
@@ -72,7 +79,7 @@ extension Examination {
     mutating func checkSupplies(_ own: ClusterStatusDocument) {
         for disk in own.disks ?? [] where disk.state != .ok {
             let isFull = disk.state == .full
-            let figures = "\(disk.freeBytes >> 20) MiB free, \(disk.requiredBytes >> 20) MiB required"
+            let figures = "\(disk.freeBytes >> 20) MiB free, \(disk.requiredBytes >> 20) MiB required\(disk.inodeRemark)"
             add(
                 isFull ? .failure : .warning, .space, on: own.nodeId,
                 "The disk of \(disk.name) is \(isFull ? "full" : "almost full") (\(figures)). Delete objects, or add space.",

@@ -98,7 +98,8 @@ struct Status: AdminCommand {
             for disk in disks {
                 let state = disk.state == .full ? "FULL, " : disk.state == .low ? "almost full, " : ""
                 lines.append(
-                    "Disk of \(disk.name): \(state)\(Amount.bytes(disk.freeBytes)) of \(Amount.bytes(disk.totalBytes)) free")
+                    "Disk of \(disk.name): \(state)\(Amount.bytes(disk.freeBytes)) of \(Amount.bytes(disk.totalBytes)) free"
+                        + disk.inodeRemark)
             }
         }
         if let requests = status.recentRequests, requests.failed > 0 { lines += ["", requests.line] }
