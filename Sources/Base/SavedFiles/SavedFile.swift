@@ -46,6 +46,17 @@ package struct SavedFile {
         return unsafe stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }
 
+    /// Changes when a file is written, replaced or given other permissions, or when a link on its path gets another target.
+    /// Empty if the file cannot be found.
+    package static func stamp(_ path: String) -> [Int] {
+        var status = stat()
+        guard unsafe stat(path, &status) == 0 else { return [] }
+        return [
+            Int(truncatingIfNeeded: status.st_dev), Int(truncatingIfNeeded: status.st_ino), status.st_size,
+            status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
+        ]
+    }
+
     /// Of the last call that failed, in the words of the system.
     package static var systemReason: String { unsafe String(cString: strerror(errno)) }
 }

@@ -1,5 +1,4 @@
 import NIOSSL
-import TextFormats
 
 /// A certificate or an authority that is in use.
 package struct CertificateStatus: Sendable {
@@ -12,14 +11,11 @@ package struct CertificateStatus: Sendable {
 
     /// The certificate, and then the authority if there is one.
     static func all(of identity: TLSIdentity, in files: TLSFiles, refusal: TLSFiles.Problem?, at now: Int) -> [Self] {
-        func serial(_ certificate: NIOSSLCertificate) -> String {
-            String(decoding: Hexadecimal.encode(certificate.serialNumber), as: UTF8.self)
-        }
         let port = files.port.rawValue
-        var all = [Self(name: port, file: files.certificate, validity: identity.validity, serial: serial(identity.chain[0]))]
+        var all = [Self(name: port, file: files.certificate, validity: identity.validity, serial: identity.chain[0].serialText)]
         if let file = files.authority, let authority = identity.decisiveAuthority(for: files.port, at: now) {
             let name = files.port == .peer ? "\(port)_ca" : "\(port)_client_ca"
-            all.append(Self(name: name, file: file, validity: Validity(authority), serial: serial(authority)))
+            all.append(Self(name: name, file: file, validity: Validity(authority), serial: authority.serialText))
         }
         all[all.firstIndex { $0.file == refusal?.file } ?? 0].refusal = refusal
         return all

@@ -5,7 +5,7 @@ import Synchronization
 /// Holds the identity that a port uses, and replaces it when its files are renewed.
 ///
 /// It polls, because inotify sees neither a swapped link further up the path nor another machine's writes to a shared disk.
-package final class CertificateWatch: Sendable {
+package final class CertificateWatch: WatchedCertificates {
     package typealias Objection = @Sendable (_ new: TLSIdentity, _ old: TLSIdentity, _ isSignalled: Bool) -> TLSFiles.Problem?
     package typealias Installer = @Sendable (TLSIdentity) throws -> Void
 
@@ -14,7 +14,7 @@ package final class CertificateWatch: Sendable {
         var lastStamp: [Int]?
         /// Nil while the files are refused. They are tried again, since a clock or a failed read can be the cause.
         var loadedStamp: [Int]?
-        var warnings: [String: (state: Validity.State, time: Int)] = [:]
+        var warnings = ExpiryWarnings()
     }
 
     private let files: TLSFiles
@@ -47,7 +47,7 @@ package final class CertificateWatch: Sendable {
             let stamp = files.stamp()
             if stamp == polling.lastStamp, stamp != polling.loadedStamp { load(&polling, stamp, signal: nil, now, logger) }
             polling.lastStamp = stamp
-            warnOfExpiry(&polling, now, logger)
+            polling.warnings.log(statuses(at: now), at: now, to: logger)
         }
     }
 
@@ -72,6 +72,7 @@ package final class CertificateWatch: Sendable {
                 if let problem = new.regression(from: old, in: files, at: now) ?? objection(new, old, signal != nil) {
                     throw problem
                 }
+                if signal == nil, let doubt = new.doubt(after: old, in: files, at: now) { throw doubt }
                 do { for install in polling.installers { try install(new) } } catch {
                     throw TLSFiles.Problem(files.certificate, "cannot be installed: \(error)")
                 }
@@ -80,6 +81,12 @@ package final class CertificateWatch: Sendable {
             polling.loadedStamp = stamp
             if isRenewed {
                 log(.notice, "certificates were reloaded")
+                let dropped = new.hostsDropped(from: old).joined(separator: ", ")
+                if !dropped.isEmpty {
+                    logger.warning(
+                        "The new certificate no longer names some hosts",
+                        metadata: ["section": "\(files.port.section)", "hosts": "\(dropped)"])
+                }
             } else if signal != nil || oldRefusal != nil {
                 log(.notice, "certificates on disk are already in use")
             }
@@ -88,18 +95,6 @@ package final class CertificateWatch: Sendable {
             polling.loadedStamp = nil
             guard signal != nil || error != oldRefusal else { return }
             log(.error, "new certificates cannot be used; keeping the old ones", error: error)
-        }
-    }
-
-    /// When a certificate's state changes, and then daily.
-    private func warnOfExpiry(_ polling: inout Polling, _ now: Int, _ logger: Logger) {
-        for status in statuses(at: now) {
-            let state = status.validity.state(at: now)
-            if let last = polling.warnings[status.name], last.state == state, abs(now - last.time) < 86_400 { continue }
-            polling.warnings[status.name] = (state, now)
-            guard state != .valid else { continue }
-            let remark = "it \(state == .expired ? "expired" : "expires") at \(status.validity.endText): renew it"
-            logger.warning("A certificate needs attention", metadata: ["key": "\(status.file.setting)", "remark": "\(remark)"])
         }
     }
 }

@@ -1,4 +1,3 @@
-import Glibc
 import NIOSSL
 import SavedFiles
 
@@ -71,15 +70,5 @@ package struct TLSFiles: Sendable {
         do { return try parse(file.path) } catch { throw Problem(file, "\(error)") }
     }
 
-    /// Changes when a file is written, replaced or given other permissions, or when a link on its path gets another target.
-    func stamp() -> [Int] {
-        [certificate, key, authority].flatMap { file -> [Int] in
-            var status = stat()
-            guard let file, unsafe stat(file.path, &status) == 0 else { return [-1] }
-            return [
-                Int(truncatingIfNeeded: status.st_dev), Int(truncatingIfNeeded: status.st_ino), status.st_size,
-                status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
-            ]
-        }
-    }
+    func stamp() -> [Int] { [certificate.path, key.path, authority?.path].compactMap { $0 }.flatMap { SavedFile.stamp($0) } }
 }

@@ -33,6 +33,14 @@ final class Connector: Sendable {
         proxy = policy.proxy(for: origin.address)
     }
 
+    /// Shares no connection with `other`, so that a removed authority admits no further request.
+    init(_ other: Connector, trusting authorities: [NIOSSLCertificate]) {
+        var tls = other.tls
+        tls?.trustRoots = .certificates(authorities)
+        (self.origin, self.tls, self.connectTime, self.lookups) = (other.origin, tls, other.connectTime, other.lookups)
+        proxy = other.proxy
+    }
+
     /// A proxy looks up the service's name itself.
     private var nextHop: NetworkAddress { proxy?.address ?? origin.address }
 

@@ -21,7 +21,7 @@ package struct AdministeredNode: Sendable {
     let exporter: BackupExporter
     let keys: KeyManager
     let budget: HTTPBufferBudget
-    let certificates: [CertificateWatch]
+    let certificates: [any WatchedCertificates]
     let configuration: ServerConfiguration
     /// The accounts of the configuration, the root account first.
     let owners: [Owner]
@@ -32,7 +32,7 @@ package struct AdministeredNode: Sendable {
 
     package init(
         _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
-        keys: KeyManager, budget: HTTPBufferBudget, certificates: [CertificateWatch]
+        keys: KeyManager, budget: HTTPBufferBudget, certificates: [any WatchedCertificates]
     ) {
         self.configuration = configuration
         self.coordinator = coordinator

@@ -26,7 +26,7 @@ package struct CertificateDocument: Codable, Sendable, Equatable {
     package var problems: [String] {
         let expiry = "The certificate in \(setting) \(state == .expired ? "expired" : "expires") at \(expires). Renew it."
         let refusal = reloadError.map {
-            "The old certificate is still in use, because \($0). Fix this before the node restarts."
+            "The files on disk are not in use, because \($0). Fix this before the node restarts."
         }
         return [state == .valid ? nil : expiry, refusal].compactMap { $0 }
     }

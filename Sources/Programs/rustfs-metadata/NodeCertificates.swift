@@ -6,23 +6,25 @@ import ServerSettings
 import TLSCertificates
 import UnixSignals
 
-/// The certificates of all ports of a running server.
+/// The certificates of all ports of a running server, and the authorities of the services that it calls.
 struct NodeCertificates: Sendable {
     let s3: CertificateWatch?
     let admin: CertificateWatch?
-    let all: [CertificateWatch]
+    let all: [any WatchedCertificates]
+    private let ports: [CertificateWatch]
 
     init(_ configuration: ServerConfiguration, peers: [CertificateWatch]) throws {
         s3 = try configuration.tlsFiles(.s3).map { try CertificateWatch($0) }
         admin = try configuration.tlsFiles(.admin).map { try CertificateWatch($0) }
-        all = [s3, admin].compactMap { $0 } + peers
+        ports = [s3, admin].compactMap { $0 } + peers
+        all = (ports as [any WatchedCertificates]) + configuration.authorityWatches()
     }
 
     func reload(at hangups: UnixSignalsSequence, logger: Logger) async {
         for await _ in hangups {
-            if all.isEmpty { logger.notice("SIGHUP: there are no certificates to reload") }
+            if ports.isEmpty { logger.notice("SIGHUP: there are no certificates to reload") }
             try? await NIOThreadPool.singleton.runIfActive {
-                for watch in all { watch.reload(on: "SIGHUP", at: Validity.now, logger: logger) }
+                for watch in ports { watch.reload(on: "SIGHUP", at: Validity.now, logger: logger) }
             }
         }
     }
@@ -38,6 +40,24 @@ extension CertificateWatch {
 }
 
 extension ServerConfiguration {
+    /// Blocks.
+    fileprivate func authorityWatches() -> [any WatchedCertificates] {
+        var watches: [any WatchedCertificates] = []
+        func add(_ name: String, _ section: String, _ path: String?) {
+            if let path { watches.append(AuthorityWatch(name: name, setting: "\(section).ca_file", path: path)) }
+        }
+        add("vault_ca", "encryption.vault", encryption.vault?.authorityFile)
+        add("read_through_ca", "read_through", readThrough?.authorityFile)
+        for store in stores { add("store_ca/\(store.name)", "stores[\(store.name)]", store.authorityFile) }
+        for hook in notifications.webhooks {
+            add("webhook_ca/\(hook.name)", "notifications.webhooks[\(hook.name)]", hook.authorityFile)
+        }
+        for (index, provider) in openID.providers.enumerated() {
+            add("openid_ca/\(index)", "openid.providers[\(index)]", provider.authorityFile)
+        }
+        return watches
+    }
+
     /// Nil if the port uses no certificate.
     func tlsFiles(_ port: TLSFiles.Port) -> TLSFiles? {
         switch port {

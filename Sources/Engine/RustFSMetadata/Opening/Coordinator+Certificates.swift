@@ -13,7 +13,7 @@ extension Coordinator {
     }
 
     /// Refused files are no failure of the worker, since they have an alert of their own.
-    func certificateWorkers(_ watches: [CertificateWatch], logger: Logger) -> [Worker] {
+    func certificateWorkers(_ watches: [any WatchedCertificates], logger: Logger) -> [Worker] {
         let worker = Worker("certificates", WorkerSchedule(every: .seconds(1))) { _ in
             try await NIOThreadPool.singleton.runIfActive {
                 for watch in watches { watch.poll(at: Validity.now, logger: logger) }

@@ -4,7 +4,7 @@ package import TLSCertificates
 extension Coordinator {
     /// Starts the workers that both the server and the library run. The engine starts those for its own storage.
     package func startWorkers(
-        _ configuration: EngineConfiguration, lifecycle: LifecycleWorker, certificates: [CertificateWatch]
+        _ configuration: EngineConfiguration, lifecycle: LifecycleWorker, certificates: [any WatchedCertificates]
     ) -> WorkerGroup {
         var workers = [
             leases.makeWorker(), lifecycle.worker(on: engine), ChangeRetention(configuration).worker(on: engine), mover.worker,

@@ -15,7 +15,7 @@ export function* certificateProblems(certificates = []) {
       yield note(tone, `A certificate of this node ${what}`, h("p", `Renew ${setting}. Its expiry date is ${time(expires)}.`), guide());
     }
     if (error) {
-      yield note("warning", "This node cannot load its new certificate", h("p", `It still uses the old one, because ${error}.`), guide());
+      yield note("warning", "This node cannot load its new certificate", h("p", `The files on disk are not in use, because ${error}.`), guide());
     }
   }
 }
