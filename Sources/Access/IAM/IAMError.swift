@@ -7,6 +7,8 @@ package struct IAMError: Error, Equatable, Sendable {
     package var message: String
     /// Why the server has failed: for its log, never for the client.
     package var cause: String?
+    /// The change may have been made, or may still be.
+    package var isOutcomeUnknown = false
 
     package init(_ code: String, _ status: Int, _ message: String) {
         self.code = code

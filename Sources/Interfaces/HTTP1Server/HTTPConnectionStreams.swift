@@ -1,4 +1,5 @@
 import NIOCore
+import RequestLog
 
 /// The body of one request, for its handler. May be pulled from any executor; without a hop on the connection's own.
 struct HTTPConnectionBody: HTTPBodyStream {
@@ -6,9 +7,12 @@ struct HTTPConnectionBody: HTTPBodyStream {
     let exchangeNumber: UInt64
 
     func next() async throws(HTTPBodyError) -> ByteBuffer? {
-        let bytes: ByteBuffer? = try await withCheckedContinuation { reader in
+        let waiting = Phase.body.enter()
+        let pulled: Result<ByteBuffer?, HTTPBodyError> = await withCheckedContinuation { reader in
             connection.onLoop { connection.pullBody(number: exchangeNumber, reader: reader) }
-        }.get()
+        }
+        waiting.end()
+        let bytes = try pulled.get()
         let memory = await withCheckedContinuation { (caller: CheckedContinuation<KeptMemory?, Never>) in
             connection.onLoop { caller.resume(returning: connection.memoryForBody(number: exchangeNumber)) }
         }
@@ -17,6 +21,8 @@ struct HTTPConnectionBody: HTTPBodyStream {
     }
 
     func reserve(_ byteCount: Int) async throws(HTTPBodyError) {
+        let waiting = Phase.share.enter()
+        defer { waiting.end() }
         try await withCheckedContinuation { reader in
             connection.onLoop { connection.reserve(byteCount, number: exchangeNumber, reader: reader) }
         }.get()
@@ -29,7 +35,9 @@ struct HTTPConnectionWriter: HTTPResponseWriter {
     let exchangeNumber: UInt64
 
     func write(_ bytes: ByteBuffer) async throws -> Int {
-        try await withCheckedContinuation { writer in
+        let waiting = Phase.sending.enter()
+        defer { waiting.end() }
+        return try await withCheckedContinuation { writer in
             connection.onLoop { connection.writeBody(bytes, number: exchangeNumber) { writer.resume(returning: $0) } }
         }.get()
     }

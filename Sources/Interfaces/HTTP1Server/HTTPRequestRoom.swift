@@ -1,4 +1,5 @@
 import NIOCore
+import RequestLog
 
 /// Moves an authenticated request from the share of its address to that of its account. Valid until the response is made.
 package struct HTTPRequestRoom: Sendable {
@@ -19,7 +20,9 @@ package struct HTTPRequestRoom: Sendable {
 
     /// Like `wait`, for a task.
     package func admit(as account: String, reserving byteCount: Int = 0) async -> Bool {
-        await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
+        let waiting = Phase.share.enter()
+        defer { waiting.end() }
+        return await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
             connection.loop.eventLoop.execute { self.wait(as: account, reserving: byteCount) { caller.resume(returning: $0) } }
         }
     }

@@ -82,7 +82,22 @@ extension HTTPResponseHeaders: Sequence, ExpressibleByDictionaryLiteral {
 
     package subscript(name: String) -> [String] { zip(fields, self).filter { Self.has($0.0, name: name) }.map(\.1.value) }
 
-    package func first(name: String) -> String? { self[name].first }
+    package func first(name: String) -> String? {
+        let nameByteCount = name.utf8.count
+        var start = 0
+        while let end = lines[start...].firstIndex(of: UInt8(ascii: "\n")) {
+            let colon = start + nameByteCount
+            if colon + 2 < end, lines[colon] == UInt8(ascii: ":"),
+                lines[start..<colon].elementsEqual(name.utf8, by: { Self.lowercased($0) == Self.lowercased($1) })
+            {
+                return String(decoding: lines[colon + 2..<end - 1], as: UTF8.self)
+            }
+            start = end + 1
+        }
+        return nil
+    }
+
+    private static func lowercased(_ byte: UInt8) -> UInt8 { byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
 
     package func contains(name: String) -> Bool { fields.contains { Self.has($0, name: name) } }
 

@@ -1,3 +1,4 @@
+import RequestLog
 import Synchronization
 
 /// What one request keeps for as long as its client takes: the buffers of an upload, a page of a listing, or a large record.
@@ -40,6 +41,8 @@ package final class KeptMemory: Sendable {
     package func reserve(_ byteCount: Int) async -> Bool {
         if reserveAtOnce(byteCount) { return true }
         release()
+        let waiting = Phase.share.enter()
+        defer { waiting.end() }
         let id = ObjectIdentifier(self)
         let isGranted = await withTaskCancellationHandler {
             await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in

@@ -105,7 +105,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         metrics.registerOutsideStores(coordinator)
         s3Handler = S3Service(
             engine: front(keys), configuration: service,
-            hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger)
+            hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger, requests: requests)
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
         engine.restoring?.tryKeys { [weak keys] in keys.map { KeyTrial($0) } }
         (engine as? ReplicatedEngine)?.answerKeyCalls { [weak keys] in await keys?.keyringHas(fingerprint: $0) }

@@ -133,6 +133,6 @@ extension IAMError {
         // IAM has a name of its own for what S3 calls `InvalidAccessKeyId`.
         let isUnknown = error.isUnknownCredential && error != .identityDisabled
         self = isUnknown ? .invalidToken : IAMError(error.code, Int(error.status.code), error.message)
-        cause = error.cause
+        (cause, isOutcomeUnknown) = (error.cause, error.isOutcomeUnknown)
     }
 }

@@ -1,6 +1,7 @@
 package import Fairness
 import MetadataState
 package import NIOCore
+import RequestLog
 
 extension S3Identity {
     /// - Parameter bucket: as the request names it, unchecked.
@@ -31,7 +32,10 @@ extension AccessAuthority {
         _ body: () async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
         guard let gate else { return try await body() }
-        guard let turn = await gate.turn(for: tenant, byteCount: byteCount, on: eventLoop) else { throw .throttled }
+        let waiting = Phase.share.enter()
+        let turn = await gate.turn(for: tenant, byteCount: byteCount, on: eventLoop)
+        waiting.end()
+        guard let turn else { throw .throttled }
         let value = try await body()
         turn.end(after: work)
         return value

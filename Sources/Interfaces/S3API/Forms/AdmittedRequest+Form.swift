@@ -9,10 +9,12 @@ extension AdmittedRequest {
 
     /// The PutObject that a form stands for: fields are its headers, and the file will be its body.
     ///
-    /// - Parameter target: names the bucket.
+    /// - Parameters:
+    ///   - target: names the bucket.
+    ///   - signer: learns who signed the form, even if the form then breaks its policy.
     init(
         _ form: FormFields, to target: S3Target, of request: HTTPRequest, requestID: String,
-        configuration: S3ServiceConfiguration, verifier: SignatureVerifier
+        configuration: S3ServiceConfiguration, verifier: SignatureVerifier, signer: (S3Identity) -> Void
     ) throws(S3Error) {
         let now = configuration.clock()
         let key = try form.required("key")
@@ -20,6 +22,7 @@ extension AdmittedRequest {
             throw .invalidArgument("User key must have a length greater than 0.", name: "key", value: "")
         }
         let identity = try verifier.signer(of: form, nowMilliseconds: now)
+        signer(identity)
         let policy = try form["policy"].map { base64 throws(S3Error) in try FormPolicy(base64: base64) }
         try policy?.check(form, bucket: target.bucket, nowMilliseconds: now)
 

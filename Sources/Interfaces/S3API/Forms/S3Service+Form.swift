@@ -21,17 +21,19 @@ extension S3Service {
     }
 
     /// Reads the fields, and decides by them before it reads the file.
-    func postObject(
-        _ request: HTTPRequest, to target: S3Target, requestID: String
-    ) async throws(S3Error) -> HTTPResponse {
+    func postObject(_ report: RequestReport, to target: S3Target) async throws(S3Error) -> HTTPResponse {
+        let (request, requestID) = (report.request, report.requestID)
         let body = try FormBody(of: request)
         let fields = try await body.fields()
+        report.subject = RequestReport.Subject(bucket: target.bucket, key: Array((fields["key"] ?? "").utf8))
         // Who signed it may have been made on another node a moment ago.
         try await engine.awaitNewest()
-        let admitted = try await authority.loadingCaller { () throws(S3Error) in
+        let admitted = try await authority.loadingCaller { () throws(S3Error) -> AdmittedRequest in
             try AdmittedRequest(
-                fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier)
+                fields, to: target, of: request, requestID: requestID, configuration: configuration, verifier: verifier,
+                signer: { report.subject?.identity = $0 })
         }
+        report.admit(admitted.request.facts)
         if await request.room?.admit(as: admitted.request.identity.owner.canonicalID) == false { throw .beyondShare }
         return try await authority.inTurn(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
             () async throws(S3Error) -> HTTPResponse in

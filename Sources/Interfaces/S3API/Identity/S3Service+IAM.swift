@@ -7,6 +7,7 @@ import Logging
 import MetadataState
 import NIOCore
 import NIOHTTP1
+import RequestLog
 import SharedOperations
 import Telemetry
 import TextFormats
@@ -29,45 +30,58 @@ extension S3Service {
         return request.headers.first(name: "host").flatMap { configuration.domains.bucket(host: $0) } == nil
     }
 
-    /// - Returns: also what it is counted by: the action (nil: there is none of that name, or the signature is wrong) and the
-    ///   code of the error.
-    func answerIAM(
-        _ request: HTTPRequest, requestID: String
-    ) async -> (response: HTTPResponse, action: String?, error: String?) {
+    /// The report gets a name only if there is such an action, and the signature is right.
+    func answerIAM(_ report: RequestReport) async -> HTTPResponse {
+        let (request, requestID) = (report.request, report.requestID)
         let headers: HTTPResponseHeaders = ["Content-Type": "text/xml"]
-        var action: String?
+        if report.interface == .s3 { report.interface = .iam }
+        var known: IAMCall?
         do throws(IAMError) {
             let call: IAMCall
             do throws(S3Error) { call = try await iamCall(request) } catch { throw IAMError(error) }
+            report.subject = RequestReport.Subject(identity: call.identity)
             // Not before: strangers could have each action counted with each error of a signature, and fill the metric.
-            if IAMRequest.service(of: call.action) != nil { action = call.action }
+            if let service = IAMRequest.service(of: call.action) {
+                known = call
+                report.name = call.action
+                if service == .sts, report.interface == .iam { report.interface = .sts }
+            }
             let value = try await iam.perform(call)
-            log(call, value, requestID: requestID)
+            audit(call, value, .done, report)
             let document = IAMDocument.answer(value, to: call.action, requestID: requestID)
-            return (HTTPResponse(status: .ok, headers: headers, body: .bytes(document)), action, nil)
+            return HTTPResponse(status: .ok, headers: headers, body: .bytes(document))
         } catch {
-            authority.audit.write(S3Error(error), request, requestID: requestID)
-            logFailure(S3Error(error), of: "IAM", requestID: requestID)
-            let response = HTTPResponse(
+            let failure = S3Error(error)
+            report.fail(with: failure)
+            if let known { audit(known, nil, AuditResult(failure), report) }
+            authority.audit.write(failure, request, requestID: requestID)
+            logFailure(failure, of: "IAM", requestID: requestID)
+            return HTTPResponse(
                 status: HTTPResponseStatus(statusCode: error.status), headers: headers,
                 body: .bytes(IAMDocument.error(error, requestID: requestID)))
-            return (response, action, error.code)
         }
     }
 
-    /// Who changed what; reads are not logged.
-    private func log(_ call: IAMCall, _ answer: IAMValue, requestID: String) {
-        guard !IAMRequest.isReading(call.action) else { return }
+    /// Who changed what, or tried to.
+    private func audit(_ call: IAMCall, _ answer: IAMValue?, _ result: AuditResult, _ report: RequestReport) {
+        guard !IAMRequest.isReading(call.action), result.isRecorded(for: call.identity) else { return }
         let target = IAMRequest.subject(of: call.action) { name in
             // Who makes an access key need not have chosen its id.
-            call.parameters.first { $0.name == name }?.value ?? answer.text("AccessKey", name)
+            call.parameters.first { $0.name == name }?.value ?? answer?.text("AccessKey", name)
         }
-        logger.audit(
-            "IAM action carried out",
-            metadata: [
-                "action": "\(call.action)", "by": "\(call.identity.principal.arn ?? "anonymous")",
-                "target": "\(target)", "request-id": "\(requestID)",
-            ])
+        var metadata = AuditLog.fields(
+            action: call.action, by: call.identity, from: report.request.remoteAddress, requestID: report.requestID)
+        metadata["target"] = .string(target)
+        metadata["result"] = .string(result.text)
+        // These lead from the requests of a session back to whoever opened it.
+        if let key = answer?.text("Credentials", "AccessKeyId") { metadata["session_key"] = .string(key) }
+        if case .fields(let fields)? = answer,
+            case .text(let subject)? = fields.first(where: { $0.name == "SubjectFromWebIdentityToken" })?.value
+        {
+            metadata["subject"] = .string(subject)
+        }
+        logger.audit(result.message(done: "IAM action carried out", attempt: "IAM action"), metadata: metadata)
+        report.hasAuditLine = true
     }
 
     /// The call that the form makes, once its signature has been verified.
@@ -120,6 +134,6 @@ extension S3Service {
 extension S3Error {
     fileprivate init(_ error: IAMError) {
         self.init(error.code, Status(UInt(error.status)), error.message)
-        cause = error.cause
+        (cause, isOutcomeUnknown) = (error.cause, error.isOutcomeUnknown)
     }
 }

@@ -2,6 +2,7 @@ package import Authorization
 import Engines
 package import HTTP1Server
 import MetadataState
+import NIOCore
 import NIOHTTP1
 import SharedOperations
 import TextFormats
@@ -44,8 +45,12 @@ extension S3Operations {
         let requests = targets
         var outcomes: [Result<DeleteObjectResult, EngineError>] = []
         if !requests.isEmpty {
-            outcomes = try await request.answering { () async throws(EngineError) in
-                try await engine.deleteObjects(requests)
+            do throws(EngineError) { outcomes = try await engine.deleteObjects(requests) } catch {
+                let failure = S3Error(error, for: request.facts)
+                if case .unknown = AuditResult(failure) {
+                    await record(list, outcomes: requests.map { _ in .failure(error) }, refusals: refusals, request)
+                }
+                throw failure
             }
         } else {
             try await objects.checkBucket(bucket, request.facts)
@@ -54,7 +59,28 @@ extension S3Operations {
         if case .failure(let error) = outcomes.first, [.noSuchBucket, .accessDenied, .accessChanged].contains(error.code) {
             throw S3Error(error, for: request.facts)
         }
+        await record(list, outcomes: outcomes, refusals: refusals, request)
         return try await answer(list, outcomes: outcomes, refusals: refusals, request)
+    }
+
+    /// Writes the audit lines that name the keys.
+    private func record(
+        _ list: DeletionList, outcomes: [Result<DeleteObjectResult, EngineError>], refusals: [Int: S3Error],
+        _ request: S3Request
+    ) async {
+        guard let audit else { return }
+        let write: @Sendable () -> Void = {
+            var remaining = outcomes.makeIterator()
+            var deletions: [AuditLog.Deletion] = []
+            for (position, item) in list.items.enumerated() {
+                var failure = refusals[position]
+                if failure == nil, case .failure(let error)? = remaining.next() { failure = S3Error(error, for: request.facts) }
+                deletions.append(AuditLog.Deletion(key: item.key, version: item.versionID, result: AuditResult(failure)))
+            }
+            audit.write("S3", action: request.operationName, deletions: deletions, request.facts, requestID: request.requestID)
+        }
+        // A megabyte of keys is too much for an event loop, unless the server is stopping and has no other thread.
+        do { try await objects.hashing.start(on: request.eventLoop, write).get() } catch { write() }
     }
 
     private func answer(

@@ -21,16 +21,18 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
     package let listeners = EventListeners()
     let lifecycleDay: LifecycleDay
     let allowsCustomerKeysWithoutTLS: Bool
+    let audit: AuditLog?
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
     package init(
         engine: Engine, region: String, hashing: S3HashingPool, credentials: S3CredentialStore = S3CredentialStore([]),
         defaultOwnership: ObjectOwnership = .bucketOwnerEnforced, notificationTargets: (any NotificationTargets)? = nil,
         keys: (any KeyService)? = nil, lifecycleDay: LifecycleDay = .real, allowsCustomerKeysWithoutTLS: Bool = false,
-        turns: AccountTurns? = nil
+        turns: AccountTurns? = nil, audit: AuditLog? = nil
     ) {
         (self.lifecycleDay, self.allowsCustomerKeysWithoutTLS) = (lifecycleDay, allowsCustomerKeysWithoutTLS)
         self.notificationTargets = notificationTargets
+        self.audit = audit
         self.engine = engine
         self.region = region
         access = AccessDecider(engine: engine, credentials: credentials, region: region)

@@ -21,6 +21,8 @@ package struct MinIOPaths<Engine: ObjectEngine>: HTTPRequestHandler {
 
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse { s3.respond(toMalformed: reason) }
 
+    package func note(_ unserved: HTTPUnservedRequest) { s3.note(unserved) }
+
     private func ownReply(to request: HTTPRequest) -> HTTPReply? {
         let host = request.headers.first(name: "host")
         guard let target = try? S3Target(parsing: request.target, host: host, domains: s3.configuration.domains),
@@ -31,7 +33,7 @@ package struct MinIOPaths<Engine: ObjectEngine>: HTTPRequestHandler {
             // MinIO's administration clients sign for an empty region, which no request for an object can have.
             let scope = authorization.split(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
             let isAdministration = (key.hasPrefix("admin/") || key.hasPrefix("kms/")) && scope.count == 4 && scope[2].isEmpty
-            return isAdministration ? .now(Self.noAdministration) : nil
+            return isAdministration ? s3.recording(.now(Self.noAdministration), to: request, as: "MinIOAdmin") : nil
         }
         guard request.method == .GET || request.method == .HEAD, !target.query.contains("X-Amz-Signature"),
             !target.query.contains("Signature")
@@ -43,11 +45,12 @@ package struct MinIOPaths<Engine: ObjectEngine>: HTTPRequestHandler {
         case "health/cluster": probe = target.query.string("maintenance") == "true" ? .dispensable : .ready
         default: return nil
         }
-        return .later { [passes] in
+        let reply = HTTPReply.later { [passes] in
             let failure: HTTPResponseStatus = probe == .dispensable ? .preconditionFailed : .serviceUnavailable
             // Without a reason: this port is open to people who may not reach the administration endpoint.
             return HTTPResponse(status: await passes(probe) ? .ok : failure, headers: ["Cache-Control": "no-store"])
         }
+        return s3.recording(reply, to: request, as: "HealthProbe")
     }
 
     /// Not 501: `mc stat` and others ask in passing, and that must not look like a failure of the server in the metrics.

@@ -1,3 +1,4 @@
+import Authorization
 import Metrics
 import NIOCore
 import NIOHTTP1
@@ -18,8 +19,24 @@ package final class S3Metrics: Sendable {
         var error: String?
     }
 
+    private final class Handlers: Sendable {
+        private let counter: Counter
+        private let timer: Metrics.Timer
+
+        init(_ counter: Counter, _ timer: Metrics.Timer) { (self.counter, self.timer) = (counter, timer) }
+
+        func record(since begin: NIODeadline) {
+            counter.increment()
+            timer.recordNanoseconds((NIODeadline.now() - begin).nanoseconds)
+        }
+    }
+
     private let factory: any MetricsFactory
-    private let handlers = Mutex<[Outcome: (Counter, Metrics.Timer)]>([:])
+    private let handlers = Mutex<[Outcome: Handlers]>([:])
+    /// Those of GetObject, HeadObject and PutObject with status 200. Finding them in `handlers` costs a lock and a hash.
+    private let get = AtomicLazyReference<Handlers>()
+    private let head = AtomicLazyReference<Handlers>()
+    private let put = AtomicLazyReference<Handlers>()
 
     init(factory: any MetricsFactory) { self.factory = factory }
 
@@ -31,21 +48,36 @@ package final class S3Metrics: Sendable {
     ///   - error: the code of the error document.
     ///   - begin: when the request was there, but for what of its body is streamed.
     func record(_ operation: String?, status: HTTPResponseStatus, error: String?, since begin: NIODeadline) {
-        let outcome = Outcome(operation: operation ?? "Unknown", status: status.code, error: error)
-        let (counter, timer) = handlers.withLock { handlers in
+        find(Outcome(operation: operation ?? "Unknown", status: status.code, error: error)).record(since: begin)
+    }
+
+    func record(successOf routed: RoutedOperation?, status: HTTPResponseStatus, since begin: NIODeadline) {
+        switch (routed?.operation, status) {
+        case (.getObject?, .ok): find(.getObject, keptIn: get).record(since: begin)
+        case (.headObject?, .ok): find(.headObject, keptIn: head).record(since: begin)
+        case (.putObject?, .ok): find(.putObject, keptIn: put).record(since: begin)
+        default: record(routed?.metricsName, status: status, error: nil, since: begin)
+        }
+    }
+
+    private func find(_ operation: S3Operation, keptIn place: borrowing AtomicLazyReference<Handlers>) -> Handlers {
+        if let kept = place.load() { return kept }
+        return place.storeIfNil(find(Outcome(operation: operation.name, status: 200, error: nil)))
+    }
+
+    private func find(_ outcome: Outcome) -> Handlers {
+        handlers.withLock { handlers in
             if let known = handlers[outcome] { return known }
             let made = makeHandlers(outcome)
             handlers[outcome] = made
             return made
         }
-        counter.increment()
-        timer.recordNanoseconds((NIODeadline.now() - begin).nanoseconds)
     }
 
-    private func makeHandlers(_ outcome: Outcome) -> (Counter, Metrics.Timer) {
+    private func makeHandlers(_ outcome: Outcome) -> Handlers {
         var dimensions = [("operation", outcome.operation), ("code", "\(outcome.status)")]
         if let error = outcome.error { dimensions.append(("error", error)) }
-        return (
+        return Handlers(
             Counter(label: Self.requests, dimensions: dimensions, factory: factory),
             Metrics.Timer(label: Self.duration, dimensions: [("operation", outcome.operation)], factory: factory)
         )

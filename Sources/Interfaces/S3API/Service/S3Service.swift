@@ -8,6 +8,7 @@ import MetadataState
 package import Metrics
 import NIOCore
 package import NIOHTTP1
+package import RequestLog
 package import SharedOperations
 package import Telemetry
 import TextFormats
@@ -21,7 +22,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     package let configuration: S3ServiceConfiguration
     package let authority: AccessAuthority<Engine>
     let verifier: SignatureVerifier
-    private let requestIDs: S3RequestIDs
+    let requestIDs: S3RequestIDs
+    let reports: RequestReport.Destination
     private let constantHeaders: HTTPResponseHeaders
     private let metrics: S3Metrics
     package let operations: S3Operations<Engine>
@@ -34,7 +36,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     /// - Parameter metricsFactory: what counts the requests.
     package init(
         engine: Engine, configuration: S3ServiceConfiguration, hashing: S3HashingPool, keys: (any KeyService)? = nil,
-        logger: Logger,
+        logger: Logger, requests: RequestHub = RequestHub(),
         metricsFactory: any MetricsFactory = MetricsSystem.factory
     ) {
         self.engine = engine
@@ -48,13 +50,14 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
             defaultOwnership: configuration.objectOwnership, notificationTargets: configuration.notificationTargets, keys: keys,
             lifecycleDay: configuration.lifecycleDay, allowsCustomerKeysWithoutTLS: configuration.allowsCustomerKeysWithoutTLS,
-            turns: configuration.turns)
+            turns: configuration.turns, audit: authority.audit)
         self.configuration = configuration
         self.verifier = SignatureVerifier(
             region: configuration.region, credentials: credentials, limits: configuration.limits,
             acceptsVersion2: configuration.acceptsSignatureVersion2)
         self.hashing = hashing
         self.requestIDs = S3RequestIDs()
+        reports = RequestReport.Destination(requests, domains: configuration.domains)
         constantHeaders = ["x-amz-id-2": configuration.hostID, "Server": "rustfs-metadata"]
         self.metrics = S3Metrics(factory: metricsFactory)
         self.logger = logger
@@ -62,25 +65,41 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     package func reply(to request: HTTPRequest) -> HTTPReply {
-        let call = S3Call(request: request, requestID: requestIDs.next())
-        if isIAMCall(request) {
-            return .later { [self] in
-                var (response, action, error) = await answerIAM(request, requestID: call.requestID)
-                addCommonHeaders(&response, requestID: call.requestID)
-                metrics.record(action, status: response.status, error: error, since: call.begin)
+        dispatch(RequestReport(request, requestID: requestIDs.next(), to: reports))
+    }
+
+    /// For a request that the console has signed on behalf of its user.
+    package func reply(toConsole request: HTTPRequest) -> HTTPReply {
+        let report = RequestReport(request, requestID: requestIDs.next(), to: reports)
+        report.interface = .console
+        return dispatch(report)
+    }
+
+    @inline(__always)
+    private func dispatch(_ report: RequestReport) -> HTTPReply {
+        let call = S3Call(report)
+        if isIAMCall(report.request) {
+            return .later { [self, begin = call.begin] in
+                let clock = report.timing.clock()
+                var response = await clock.run { await answerIAM(report) }
+                addCommonHeaders(&response, requestID: report.requestID)
+                metrics.record(report.name, status: response.status, error: report.errorCode, since: begin)
+                response.observer = report
                 return response
             }
         }
-        if request.method == .OPTIONS {
+        if report.request.method == .OPTIONS {
+            report.name = "Preflight"
             return .later { [self] in
-                await response(call) { () async throws(S3Error) in try await preflight(request) }
+                await response(call) { () async throws(S3Error) in try await preflight(report.request) }
             }
         }
-        guard let origin = request.headers.first(name: "origin") else { return reply(to: consume call) }
+        guard let origin = report.request.headers.first(name: "origin") else { return reply(to: consume call) }
         return .promised { [self, call] promise in
             Task {
                 var call = call
-                call.crossOriginHeaders = await crossOriginHeaders(for: request, origin: origin)
+                let clock = report.timing.clock()
+                call.crossOriginHeaders = await clock.run { await crossOriginHeaders(for: report.request, origin: origin) }
                 promise.complete { [self, call] in reply(to: call) }
             }
         }
@@ -89,20 +108,21 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func reply(to call: consuming S3Call) -> HTTPReply {
         var call = consume call
         if let target = target(ofForm: call.request) {
-            call.routed = RoutedOperation(.postObject)
+            call.report.routed = RoutedOperation(.postObject)
             return .later { [self, call] in
                 await response(call) { () async throws(S3Error) in
-                    try await postObject(call.request, to: target, requestID: call.requestID)
+                    try await postObject(call.report, to: target)
                 }
             }
         }
         do throws(S3Error) {
             let admitted = try AdmittedRequest(
                 call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
-                operation: &call.routed
+                operation: &call.report.routed
             )
+            call.report.admit(admitted.request.facts)
             let account = admitted.request.facts.identity.owner.canonicalID
-            if call.request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
+            if !call.hasRoom, call.request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
             if let gate = authority.gate {
                 let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
                 call.work = admitted.request.facts.timedWork(byteCount: byteCount)
@@ -124,17 +144,23 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 Task {
                     var call = call
                     call.loadCount += 1
+                    let start = NIODeadline.now()
                     do throws(S3Error) {
                         let caller = try await iam.loadCaller(after: refusal, nowMilliseconds: configuration.clock())
+                        call.report.timing.waited(.share, since: start)
                         promise.complete { [self, call] in withExtendedLifetime(caller) { reply(to: call) } }
                     } catch { promise.complete { [self, call] in reply(to: call, refusedWith: error) } }
                 }
             }
         }
         // The key may have been made on another node a moment ago.
-        guard !call.isNewest, refusal.isUnknownCredential else { return .now(response(.failure(refusal), call)) }
+        guard !call.isNewest, refusal.isUnknownCredential else {
+            identifyCaller(of: call.report, refusedWith: refusal)
+            return .now(response(.failure(refusal), call))
+        }
         return .promised { [self] promise in
             engine.awaitRead(.linearizable) { result in
+                call.report.timing.answered(self.engine.answer)
                 promise.complete { [self] in
                     var call = call
                     call.isNewest = true
@@ -151,11 +177,13 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     @inline(never)
     private func waitForRoom(of account: String, _ call: S3Call) -> HTTPReply {
         .promised { [self] promise in
+            let start = NIODeadline.now()
             call.request.room?.wait(as: account) { isAdmitted in
+                call.report.timing.waited(.share, since: start)
                 promise.complete { [self] in
                     guard isAdmitted else { return .now(response(.failure(.beyondShare), call)) }
                     var resumed = call
-                    resumed.request.room = nil
+                    resumed.hasRoom = true
                     return reply(to: resumed)
                 }
             }
@@ -166,7 +194,9 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     @inline(never)
     private func wait(at gate: TenantGate, with admitted: AdmittedRequest, byteCount: UInt64, _ call: S3Call) -> HTTPReply {
         .promised(holding: admitted.heldByteCount) { [self] promise in
+            let start = NIODeadline.now()
             gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { turn in
+                call.report.timing.waited(.share, since: start)
                 promise.complete { [self] in
                     guard let turn else { return .now(response(.failure(.throttled), call)) }
                     var resumed = call
@@ -228,6 +258,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         case .put(let put):
             return .promised { [self] promise in
                 engine.write(put, consistency: exchange.request.facts.write) { result in
+                    exchange.call.report.timing.answered(self.engine.answer)
                     promise.complete { [self] in
                         switch result {
                         case .success(let result):
@@ -240,6 +271,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         case .afterWaiting(let answer):
             return .promised(holding: exchange.admitted.heldByteCount) { [self] promise in
                 engine.awaitRead(exchange.request.read) { result in
+                    exchange.call.report.timing.answered(self.engine.answer)
                     promise.complete { [self] in
                         reply(in: exchange) { () throws(S3Error) in
                             let read = try exchange.request.answering { () throws(EngineError) in try result.get() }
@@ -317,7 +349,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         _ call: S3Call, _ produce: () async throws(S3Error) -> HTTPResponse
     ) async -> HTTPResponse {
         let answered: Result<HTTPResponse, S3Error>
-        do throws(S3Error) { answered = .success(try await produce()) } catch { answered = .failure(error) }
+        let clock = call.report.timing.clock()
+        do throws(S3Error) { answered = .success(try await clock.run(produce)) } catch { answered = .failure(error) }
         return response(answered, call)
     }
 
@@ -325,6 +358,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func response(_ answered: consuming Result<HTTPResponse, S3Error>, _ call: S3Call) -> HTTPResponse {
         var response = self.response(to: call, answered)
         if !call.crossOriginHeaders.isEmpty { response.headers.add(contentsOf: call.crossOriginHeaders) }
+        response.observer = call.report
         return response
     }
 
@@ -334,20 +368,22 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             // Ranges and large bodies may have waited for an outside store.
             var isTimed = if case .partialContent = response.status { false } else { true }
             if case .streamed = response.body {
-                logFailures(ofBodyOf: &response, requestID: call.requestID)
+                watch(bodyOf: &response, call.report)
                 isTimed = false
             }
             call.endTurn(isTimed: isTimed)
             addCommonHeaders(&response, requestID: call.requestID)
-            metrics.record(call.routed?.metricsName, status: response.status, error: nil, since: call.begin)
-            if let operation = call.routed?.operation, operation.row.audit == .always {
-                authority.audit.write(operation, call.request, requestID: call.requestID)
+            metrics.record(successOf: call.routed, status: response.status, since: call.begin)
+            if call.report.isAudited {
+                authority.audit.write(call.report, result: .done, version: response.headers.first(name: "x-amz-version-id"))
             }
             return response
         case .failure(let error):
             call.endTurn(isTimed: error.status.code == 404)
             metrics.record(call.routed?.metricsName, status: error.httpStatus, error: error.code, since: call.begin)
             authority.audit.write(error, call.request, requestID: call.requestID)
+            call.report.fail(with: error)
+            if call.report.isAudited { authority.audit.write(call.report, result: AuditResult(error)) }
             var response = errorResponse(error, call.request, requestID: call.requestID)
             // Clients look for a bucket's region by a HEAD that may well be refused.
             if call.routed?.operation == .headBucket {
@@ -398,13 +434,15 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     /// A body that fails after the status was sent only breaks the transfer off. The log says why, as for a 500.
-    private func logFailures(ofBodyOf response: inout HTTPResponse, requestID: String) {
+    private func watch(bodyOf response: inout HTTPResponse, _ report: RequestReport) {
         guard case .streamed(let byteCount, let produce) = response.body else { return }
+        let clock = report.timing.clock()
         response.body = .streamed(byteCount: byteCount) { [self] writer in
             do {
-                try await produce(writer)
+                try await clock.run { () async throws in try await produce(writer) }
             } catch let error as EngineError {
-                logFailure(S3Error(error), requestID: requestID)
+                report.fail(with: S3Error(error))
+                logFailure(S3Error(error), requestID: report.requestID)
                 throw error
             }
         }
@@ -443,11 +481,11 @@ extension S3Error {
 
 /// A request that has come in, and since when.
 private struct S3Call: Sendable {
-    var request: HTTPRequest
-    let requestID: String
-    let begin = NIODeadline.now()
-    /// Nil: the request names none.
-    var routed: RoutedOperation?
+    let report: RequestReport
+    /// For the metrics, which leave out the wait for a small body.
+    let begin: NIODeadline
+    /// It has waited for its account's memory, and got it.
+    var hasRoom = false
     /// This node has a state of the cluster that was the newest after the request had come.
     var isNewest = false
     /// How often its caller was cold.
@@ -458,6 +496,15 @@ private struct S3Call: Sendable {
     var turn: TenantGate.Turn?
     var work: TimedWork?
 
+    init(_ report: RequestReport) {
+        self.report = report
+        begin = report.request.headArrival == nil ? report.timing.begin : .now()
+    }
+
+    var request: HTTPRequest { @inline(__always) _read { yield report.request } }
+    var requestID: String { report.requestID }
+    /// Nil: the request names none.
+    var routed: RoutedOperation? { report.routed }
     var hasWholeBody: Bool { if case .collected = request.body { true } else { false } }
 
     /// A write with a streamed body is timed from the body's end instead.
