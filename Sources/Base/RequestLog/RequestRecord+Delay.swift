@@ -1,19 +1,24 @@
 extension RequestRecord {
-    private static let clientNanosecondsPerByte: UInt64 = 1000
-    private static let serverNanosecondsPerByte: UInt64 = 100
-
-    /// The part of the duration that the size of the bodies does not explain. The client may take 1 s for each megabyte, and the
-    /// server 0.1 s. Waits that do not grow with the size count in full.
-    package var delayNanoseconds: UInt64 {
-        func total(_ kinds: [RequestLog.Phase]) -> UInt64 {
-            phases.filter { phase in kinds.contains { $0.name == phase.name } }.reduce(0) { $0 + $1.nanoseconds }
-        }
-        func excess(_ nanoseconds: UInt64, over allowed: UInt64) -> UInt64 { nanoseconds - min(nanoseconds, allowed) }
-
+    /// The part of the duration that the size of the bodies does not explain, and the phase that has the largest share in it.
+    var delay: (nanoseconds: UInt64, cause: String) {
         let byteCount = min(receivedByteCount, 1 << 50) + min(sentByteCount, 1 << 50)
-        let (client, fixed) = (total([.body, .sending]), total([.keyService, .quorum, .applying]))
-        let server = excess(durationNanoseconds, over: client + fixed)
-        return fixed + excess(client, over: byteCount * Self.clientNanosecondsPerByte)
-            + excess(server, over: byteCount * Self.serverNanosecondsPerByte)
+        var (total, largest, cause) = (UInt64(0), UInt64(0), RequestLog.Phase.otherName)
+        for phase in phases.isEmpty ? [PhaseTime(name: cause, nanoseconds: durationNanoseconds)] : phases {
+            let excess = phase.nanoseconds - min(phase.nanoseconds, byteCount * phase.allowedNanosecondsPerByte)
+            total += excess
+            if excess > largest { (largest, cause) = (excess, phase.name) }
+        }
+        return (total, cause)
+    }
+}
+
+extension PhaseTime {
+    /// A client may be as slow as 1 MB/s, and each step in the server 10 MB/s.
+    fileprivate var allowedNanosecondsPerByte: UInt64 {
+        switch Phase.allCases.first(where: { $0.name == name }) {
+        case .body?, .sending?: 1000
+        case .share?, .disk?, .replication?, .outsideStore?, nil: 100
+        case .keyService?, .quorum?, .applying?: 0
+        }
     }
 }

@@ -86,6 +86,7 @@ struct Serve: AsyncParsableCommand {
         let logger = bootstrapLogging(loaded.configuration.log, trail)
         let metrics = bootstrapMetrics(restartCount: restart.count)
         let requests = RequestHub()
+        SlowRequestLog.start(for: requests, metrics: metrics, logger: logger)
         report(loaded, to: logger)
         do {
             try await Server(
