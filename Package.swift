@@ -26,6 +26,7 @@ let package = Package(
         // their own, so that they share its build.
         .plugin(name: "CommitStamp", capability: .buildTool(), exclude: ["stamp.sh"]),
 
+        module("Sources/Base/AccessLog", ["Addresses", "RequestLog", "SavedFiles", "WebRequests", "NIOCore", "NIOHTTP1"]),
         module("Sources/Base/Addresses", ["NIOCore"]),
         module("Sources/Base/CChecksum"),
         module("Sources/Base/Checksum", ["CChecksum"]),
@@ -213,7 +214,7 @@ let package = Package(
         program(
             "Sources/Programs/rustfs-metadata",
             [
-                "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
+                "AccessLog", "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
                 "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
                 "PeerTransport", "Raft", "ReplicaCore", "Replication", "RequestLog", "RustFSMetadata", "S3API", "S3Requests",
@@ -247,6 +248,7 @@ let package = Package(
             "Tests/ReplicaTestKit", ["InMemoryStorage", "KeyValueStore", "MetadataState", "Raft", "ReplicaCore", "NIOCore"]),
         module("Tests/ServerTestKit", ["NIOCore", "NIOHTTP1", "NIOPosix"]),
 
+        tests("Tests/AccessLogTests", ["AccessLog", "RequestLog"]),
         tests("Tests/AccessPolicyTests", ["AccessPolicy", "RandomTestKit"]),
         tests("Tests/AddressesTests", ["Addresses", "NIOCore"]),
         tests(

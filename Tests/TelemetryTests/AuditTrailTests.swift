@@ -7,7 +7,7 @@ struct AuditTrailTests {
     @Test("It has audit lines only, and a flood pushes out only its own")
     func flood() {
         let trail = AuditTrail()
-        let logger = Logger(label: "test") { _ in trail.handler }
+        let logger = Logger(label: "test") { _ in trail.handler(with: SwiftLogNoOpLogHandler()) }
         logger.notice("no audit")
         logger.audit("deleted", metadata: ["by": "mallory"])
         for number in 1...2000 { logger.audit("shared", metadata: ["by": "mallory", "number": "\(number)"]) }

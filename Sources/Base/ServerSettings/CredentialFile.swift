@@ -2,7 +2,7 @@ import SavedFiles
 import TextFormats
 
 /// A secret key or a token in a file of its own.
-package struct CredentialFile: Sendable {
+package struct CredentialFile: Sendable, Equatable {
     package var path: String
     package var secret: String
 
@@ -29,6 +29,10 @@ package struct CredentialFile: Sendable {
     /// As above for a token of Vault.
     package static func vaultToken(_ path: String) throws(ValueProblem) -> CredentialFile {
         try CredentialFile(path, what: "token", .key("token", lengths: 1...4096))
+    }
+
+    package static func bearerToken(_ path: String) throws(ValueProblem) -> CredentialFile {
+        try CredentialFile(path, what: "token", .key("token", lengths: 1...16 << 10), byteCountMax: 64 << 10)
     }
 
     private init(_ path: String, what: String, _ type: ValueType<String>, byteCountMax: Int = 4096) throws(ValueProblem) {

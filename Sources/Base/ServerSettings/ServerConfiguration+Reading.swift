@@ -23,13 +23,7 @@ extension ServerConfiguration {
         }
         let encryption = root.section("encryption") { Encryption(reading: $0, reader) }
         let lifecycle = root.section("lifecycle") { Lifecycle(reading: $0, reader) }
-        let log = root.section("log") { section in
-            Log(
-                level: section.value("level", .choice(), default: .info, environment: "RUSTFS_LOG_LEVEL", flag: "--log-level")
-                    .value,
-                format: section.value("format", .choice(), default: .logfmt, environment: "RUSTFS_LOG_FORMAT").value
-            )
-        }
+        let log = root.section("log") { Log(reading: $0, reader) }
         let storage = root.section("storage") { section in
             Storage(
                 blockCacheBytes: section.value(

@@ -133,14 +133,6 @@ extension ServerConfiguration {
         package var privateKeyFile: String
     }
 
-    package struct Log: Sendable, Equatable {
-        package enum Level: String, Sendable, CaseIterable { case trace, debug, info, notice, warning, error, critical }
-        package enum Format: String, Sendable, CaseIterable { case logfmt, json }
-
-        package var level: Level
-        package var format: Format
-    }
-
     package struct Storage: Sendable, Equatable {
         /// The key-value store's cache of uncompressed blocks.
         package var blockCacheBytes: Int

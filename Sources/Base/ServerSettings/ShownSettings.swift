@@ -10,15 +10,19 @@ struct ShownSettings {
 
     private var entries: [(key: String, text: String)] = []
 
+    /// Many webhooks have their token in the path or the query.
+    static func text(of url: ServiceURL) -> String {
+        "\(url.isSecure ? "https" : "http")://\(url.address)\(url.target == "/" ? "" : "/…")"
+    }
+
     mutating func add<Value>(_ value: Value, _ type: ValueType<Value>, at key: String) {
         // That section is data to create, with users' names and policies.
         guard !key.hasPrefix("bootstrap.") else { return }
         let text: String
         switch value as Any {
-        case let url as ServiceURL:
-            // Many webhooks have their token in the path or the query.
-            text = "\(url.isSecure ? "https" : "http")://\(url.address)\(url.target == "/" ? "" : "/…")"
-        case is Int, is UInt64, is Bool, is NetworkAddress?, is any CaseIterable: text = type.write(value)
+        case let url as ServiceURL: text = Self.text(of: url)
+        case is Int, is UInt64, is Bool, is NetworkAddress?, is any CaseIterable, is ServerConfiguration.Log.Target:
+            text = type.write(value)
         default: text = Self.harmlessKeys.contains(key.split(separator: ".").last ?? "") ? type.write(value) : "(hidden)"
         }
         entries.append((key, text))

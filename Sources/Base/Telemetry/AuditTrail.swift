@@ -38,11 +38,15 @@ package final class AuditTrail: Sendable {
     /// The newest first.
     package var entries: [Entry] { kept.withLock { $0.entries.reversed().map(\.entry) } }
 
-    /// Takes what `Logger.audit` writes.
-    package var handler: any LogHandler { Handler(trail: self) }
+    /// Writes to `log`, where audit lines appear whatever its level is, and also keeps those here.
+    package func handler(with log: any LogHandler) -> any LogHandler {
+        MultiplexLogHandler([log, Handler(trail: self, quietLog: log.logLevel > .notice ? log : nil)])
+    }
 
     private struct Handler: LogHandler {
         let trail: AuditTrail
+        /// The log, if its level keeps notices from reaching it.
+        let quietLog: (any LogHandler)?
         var logLevel = Logger.Level.notice
         var metadata: Logger.Metadata = [:]
 
@@ -53,6 +57,7 @@ package final class AuditTrail: Sendable {
 
         func log(event: LogEvent) {
             guard event.source == AuditTrail.source else { return }
+            quietLog?.log(event: event)
             let fields = (event.metadata ?? [:]).mapValues { value in
                 String(decoding: value.description.utf8.prefix(AuditTrail.byteCountMax), as: UTF8.self)
             }

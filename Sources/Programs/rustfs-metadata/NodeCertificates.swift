@@ -48,6 +48,7 @@ extension ServerConfiguration {
         }
         add("vault_ca", "encryption.vault", encryption.vault?.authorityFile)
         add("read_through_ca", "read_through", readThrough?.authorityFile)
+        add("access_log_ca", "log.access", log.access.authorityFile)
         for store in stores { add("store_ca/\(store.name)", "stores[\(store.name)]", store.authorityFile) }
         for hook in notifications.webhooks {
             add("webhook_ca/\(hook.name)", "notifications.webhooks[\(hook.name)]", hook.authorityFile)

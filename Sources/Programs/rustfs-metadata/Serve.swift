@@ -85,7 +85,7 @@ struct Serve: AsyncParsableCommand {
         let trail = AuditTrail()
         let logger = bootstrapLogging(loaded.configuration.log, trail)
         let metrics = bootstrapMetrics(restartCount: restart.count)
-        let requests = RequestHub()
+        let requests = RequestHub(slowThreshold: loaded.configuration.log.slowRequestThreshold)
         SlowRequestLog.start(for: requests, metrics: metrics, logger: logger)
         report(loaded, to: logger)
         do {
@@ -130,6 +130,7 @@ struct Serve: AsyncParsableCommand {
             file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
             check: { configuration, report in
                 TLSFileCheck.run(configuration, report)
+                NodeAccessLog.check(configuration, report)
                 BootstrapCheck.run(configuration, report)
                 OutsideStoreConfiguration.check(configuration, report)
             })
@@ -149,7 +150,7 @@ extension Serve {
         let format: LogLineFormat = log.format == .json ? .json : .logfmt
         let writer = LineWriter()
         LoggingSystem.bootstrap { label in
-            MultiplexLogHandler([LineLogHandler(label: label, level: level, format: format, writer: writer), trail.handler])
+            trail.handler(with: LineLogHandler(label: label, level: level, format: format, writer: writer))
         }
         return Logger(label: "rustfs-metadata")
     }

@@ -180,6 +180,7 @@ private struct Node: Service {
         certificates.s3?.keepRenewed(grpc?.server)
         certificates.admin?.keepRenewed(admin)
         certificates.admin?.keepRenewed(console)
+        let accessLog = NodeAccessLog(server, engine: backend.engine)
 
         try await ending(with: {
             status.setServing(false)
@@ -194,6 +195,7 @@ private struct Node: Service {
             _ = await grpcEnd
             await console?.stop(gracefully: .seconds(1))
             await admin.stop(gracefully: .seconds(1))
+            await accessLog?.close()
             impatience.cancel()
         }) {
             let adminAddresses = try await start(admin, "Admin")
@@ -210,11 +212,12 @@ private struct Node: Service {
             let balancing = Balancing(
                 engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
                 isStopping: { !status.isServing })
-            let serverWorkers = backend.engine.workers.start(
-                [history.worker, disks.worker, balancing.worker] + workers(backend, access, copies))
+            let watchers = [history.worker, disks.worker, balancing.worker, accessLog?.worker].compactMap { $0 }
+            let serverWorkers = backend.engine.workers.start(watchers + workers(backend, access, copies))
             // They wind down while the last requests finish. The engine waits for them when it closes.
             defer { for group in [engineWorkers, serverWorkers] { group.cancel() } }
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
+            accessLog?.start()
             await recovery.watch(backend.engine)
             await drain(status)
         }

@@ -15,6 +15,7 @@ enum TLSFileCheck {
         for (index, provider) in configuration.openID.providers.enumerated() {
             if let problem = problem(provider.authorityFile) { report(.error, "openid.providers[\(index)].ca_file", problem) }
         }
+        if let problem = problem(configuration.log.access.authorityFile) { report(.error, "log.access.ca_file", problem) }
         // Warnings only: all else works without these.
         for (index, webhook) in configuration.notifications.webhooks.enumerated() {
             guard let problem = problem(webhook.authorityFile) else { continue }
