@@ -63,6 +63,14 @@ package struct AdminRoute: Sendable {
         .listWorkers, .diagnosis,
     ]
 
+    /// These wait for changes or for other nodes to catch up, or go through much data. They are never reported as slow.
+    private static let openEnded: [AdminRoute] = [
+        .changes, .verify, .addNode, .removeNode, .replaceNode, .changeAddress, .join, .drain, .switchSite, .promote,
+        .rewindBucket, .previewLifecycle, .keyUsage, .rewrapKeys, .discardReleased, .checkStore, .sweepStore, .diagnosis,
+    ]
+
+    var isOpenEnded: Bool { Self.openEnded.contains { $0.action == action } }
+
     /// The text that stands in the place of `{id}`, empty where the path has none; nil: it is another path.
     func match(_ other: Substring) -> Substring? {
         let (ours, theirs) = (

@@ -1,6 +1,7 @@
 package import HTTP1Server
 import NIOCore
 import NIOHTTP1
+import RequestLog
 
 /// The operations: who calls is let in first, then the request is read, then it is carried out.
 extension AdminService {
@@ -35,9 +36,16 @@ extension AdminService {
         }
         var caller = admitted
         var event = AuditEvent(action: route.action)
+        defer {
+            AdminExchange.current?.note { ($0.operation, $0.isOpenEnded) = (event.action, route.isOpenEnded) }
+            AdminExchange.current?.note(caller: caller)
+        }
         do throws(AdminError) {
             if route.path == AdminRoute.join.path { caller = try await JoinCredentials.check(request, in: cluster) }
             if caller == nil { caller = try await credentials.check(request) }
+            if route.path.hasPrefix("/buckets/{id}") {
+                AdminExchange.current?.notes.withFacts { $0.subject = RequestNotes.Subject(bucket: String(id)) }
+            }
             let call = try await self.call(of: request, route, id, by: caller)
             event = route.event(call, nil)
             if case .streamed = request.body {

@@ -5,6 +5,7 @@ package import Logging
 import NIOCore
 import NIOHTTP1
 import ReplicaCore
+package import RequestLog
 package import Telemetry
 
 /// What operators, load balancers and Prometheus ask a node.
@@ -27,6 +28,7 @@ package struct AdminService: HTTPRequestHandler {
     let tenants: @Sendable () -> [TenantDocument]
     let credentials: AdminCredentials
     let audit: AdminAudit
+    let requests: RequestHub
     let downloads = FinishedDownloads()
 
     /// Whether a load balancer should send requests here.
@@ -55,7 +57,8 @@ package struct AdminService: HTTPRequestHandler {
         livenessFault: @escaping @Sendable () async -> String? = { nil }, node: AdministeredNode? = nil,
         cluster: (any ClusterAdministration)? = nil, snapshots: (any SnapshotAdministration)? = nil,
         access: (any AccessAdministration)? = nil, buckets: (any BucketAdministration)? = nil,
-        tenants: @escaping @Sendable () -> [TenantDocument] = { [] }, credentials: AdminCredentials = .none, logger: Logger
+        tenants: @escaping @Sendable () -> [TenantDocument] = { [] }, credentials: AdminCredentials = .none,
+        requests: RequestHub = RequestHub(), logger: Logger
     ) {
         self.version = version
         self.metrics = metrics
@@ -70,17 +73,22 @@ package struct AdminService: HTTPRequestHandler {
         self.node = node
         self.tenants = tenants
         self.credentials = credentials
+        self.requests = requests
         audit = AdminAudit(logger)
     }
 
     package func reply(to request: HTTPRequest) -> HTTPReply {
-        .later(holding: request.method == .GET ? HTTPResponsePiece.firstByteCountMax : 0) { await respond(to: request) }
+        let exchange = beginExchange(request, on: .admin)
+        return .later(holding: request.method == .GET ? HTTPResponsePiece.firstByteCountMax : 0) {
+            exchange.observing(await exchange.run { await respond(to: request) })
+        }
     }
 
     package func respond(to request: HTTPRequest) async -> HTTPResponse {
         let path = request.target.prefix { $0 != "?" && $0 != "#" }
         if let route = TransferRoute(rawValue: String(path)) { return await respond(to: request, transfer: route) }
         guard let page = Page(rawValue: String(path)) else { return await respond(to: request, with: AdminRoute.all + [.join]) }
+        AdminExchange.current?.note { $0.operation = "\(page)" }
         guard request.method == .GET || request.method == .HEAD else {
             var response = error(.methodNotAllowed, code: "MethodNotAllowed", "This path allows only GET and HEAD.", request)
             response.headers.add(name: "Allow", value: "GET, HEAD")
@@ -217,7 +225,8 @@ extension AdminService {
     }
 
     func error(_ status: HTTPResponseStatus, code: String, _ message: String, _ request: HTTPRequest) -> HTTPResponse {
-        json(status, AdminErrorDocument(code: code, message: message), request)
+        AdminExchange.current?.note { $0.error = code }
+        return json(status, AdminErrorDocument(code: code, message: message), request)
     }
 
     private func json(_ status: HTTPResponseStatus, _ document: some Encodable, _ request: HTTPRequest) -> HTTPResponse {

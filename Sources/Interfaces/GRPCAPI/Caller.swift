@@ -6,6 +6,7 @@ import HTTP1Server
 import Logging
 import MetadataState
 import NIOHPACK
+import RequestLog
 import SharedOperations
 import SwiftProtobuf
 import Telemetry
@@ -34,7 +35,9 @@ extension MetadataService {
         guard SHA256.hash(data: secretKey) == SHA256.hash(data: Array(credential.secretKey.utf8)) else {
             throw S3Error("SignatureDoesNotMatch", .forbidden, "The secret key does not match the access key.")
         }
-        return Caller(identity: S3Identity(credential), context: context, nowMilliseconds: now)
+        let identity = S3Identity(credential)
+        context.notes.withFacts { $0.caller = identity }
+        return Caller(identity: identity, context: context, nowMilliseconds: now)
     }
 
     /// As the other, and looks in the newest state for a key that was perhaps made on another node a moment ago.
@@ -61,32 +64,41 @@ extension MetadataService {
         }
     }
 
-    /// A method that streams responses, and fails at the next one once its caller is disabled, deleted or expired.
-    func whileCallerIsValid<Request: Message, Response: Message>(
-        _ respond: @escaping @Sendable (Request, GRPCContext, GRPCResponseWriter<Response>) async throws -> Void
-    ) -> GRPCMethod {
-        .serverStream { [self] (message: Request, context: GRPCContext, writer: GRPCResponseWriter<Response>) in
-            let identity: S3Identity
-            do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
-            var writer = writer
-            writer.refusal = { [authority, identity] in
-                CallTurn.end()
-                do throws(S3Error) { try await authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
-                return nil
-            }
-            let turn = objects.line(of: identity).map { CallTurn(in: $0, of: context.peer) }
-            try await CallTurn.current.withValue(turn) { [writer] in
-                defer { CallTurn.end() }
-                try await respond(message, context, writer)
-            }
+    /// Streams responses, and fails at the next one once the caller is disabled, deleted or expired.
+    func whileCallerIsValid<Response: Message>(
+        _ context: GRPCContext, _ writer: GRPCResponseWriter<Response>,
+        _ respond: (GRPCResponseWriter<Response>) async throws -> Void
+    ) async throws {
+        let identity: S3Identity
+        do throws(S3Error) { identity = try await newestCaller(context).identity } catch { throw GRPCStatus(error) }
+        var writer = writer
+        writer.refusal = { [authority, identity] in
+            CallTurn.end()
+            do throws(S3Error) { try await authority.credentials.requireValid(identity) } catch { return GRPCStatus(error) }
+            return nil
         }
+        let turn = objects.line(of: identity).map { CallTurn(in: $0, of: context.peer) }
+        try await CallTurn.current.withValue(turn) { [writer] in
+            defer { CallTurn.end() }
+            try await respond(writer)
+        }
+    }
+
+    /// Names a user only if the secret key was right. The server may have refused the call before any handler checked that.
+    func identify(_ record: inout RequestLog.RequestRecord, _ context: GRPCContext) {
+        let noted = context.notes.withFacts { $0.caller as? S3Identity }
+        guard let identity = noted ?? (record.status == 403 ? nil : try? caller(context).identity) else {
+            record.accessKey = context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey
+            return
+        }
+        (record.user, record.account, record.accessKey) = (identity.userName, identity.owner.displayName, identity.accessKey)
     }
 
     func logRefusal(_ status: GRPCStatus, _ context: GRPCContext) {
         if let cause = status.cause {
             failures.write(
                 "gRPC", status: status.code == .unavailable ? 503 : 500, code: "\(status.code)", cause: cause,
-                request: ["request": "\(context.headers.first(name: ":path") ?? "")"])
+                request: ["request": "\(context.headers.first(name: ":path") ?? "")", "request-id": "\(context.notes.id)"])
         }
         guard status.code == .permissionDenied || status.code == .unauthenticated else { return }
         authority.audit.write(

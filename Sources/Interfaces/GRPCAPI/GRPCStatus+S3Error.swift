@@ -14,6 +14,7 @@ extension GRPCStatus {
         metadata["revision"] = error.toldRevision
         self = GRPCStatus(GRPCStatusCode(error), error.message).with(
             reason: error.code, domain: Self.domain, metadata: metadata)
+        httpStatus = Int(error.status.code)
         if error.status.code >= 500, code != .unimplemented { cause = error.cause ?? error.message }
         if code == .unavailable { self = with(retryDelay: .seconds(1)) }
     }

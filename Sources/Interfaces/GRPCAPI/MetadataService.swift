@@ -34,39 +34,45 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
         try GRPCService(
             name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
             account: { [self] context in account(of: context) },
-            methods: takingTurns([
-                "CreateBucket": GRPCMethod.unary(createBucket).costly,
-                "DeleteBucket": GRPCMethod.unary(deleteBucket).costly,
-                "GetBucket": GRPCMethod.unary(getBucket).costly,
-                "ListBuckets": GRPCMethod.unary(listBuckets).reserving(Self.pageByteCount).costly,
-                "SetBucketVersioning": GRPCMethod.unary(setBucketVersioning).costly,
-                "PutObject": .unary(putObject),
-                "UploadObject": .clientStream(uploadObject),
-                "GetObject": GRPCMethod.unary(getObject).reserving(VersionBody.inlineByteCountMax),
-                "DownloadObject": whileCallerIsValid(downloadObject),
-                "DeleteObject": .unary(deleteObject),
-                "RenameObject": GRPCMethod.unary(renameObject).costly,
-                "RenamePrefix": GRPCMethod.unary(renamePrefix).reserving(Self.pageByteCount).costly,
-                "SetObjectTags": GRPCMethod.unary(setObjectTags).costly,
-                "ListObjects": whileCallerIsValid(listObjects),
-                "ListObjectVersions": whileCallerIsValid(listObjectVersions),
-                "CreateMultipartUpload": GRPCMethod.unary(createMultipartUpload).costly,
-                "UploadPart": .clientStream(uploadPart),
-                "CompleteMultipartUpload": GRPCMethod.unary(completeMultipartUpload).costly,
-                "AbortMultipartUpload": GRPCMethod.unary(abortMultipartUpload).costly,
-                "ListParts": GRPCMethod.unary(listParts).reserving(Self.pageByteCount).costly,
-                "ListMultipartUploads": GRPCMethod.unary(listMultipartUploads).reserving(Self.pageByteCount).costly,
-                // The field is `operations.get`. Results are copied only while the response is made, so they count once.
-                "Commit": GRPCMethod.unary(commit).reserving(ReadResult.byteCountMax, ifField: [1, 6]),
-                "Watch": whileCallerIsValid(watch).endless,
-                "ListReleasedBodies": GRPCMethod.unary(listReleasedBodies).reserving(Self.pageByteCount).costly,
-                "AcknowledgeReleasedBodies": .unary(acknowledgeReleasedBodies),
-                "GrantLease": .unary(grantLease),
-                "KeepAlive": GRPCMethod.stream(keepAlive).endless,
-                "RevokeLease": .unary(revokeLease),
-                "GetLease": GRPCMethod.unary(getLease).reserving(Self.pageByteCount).costly,
-                "GetFeatures": .unary(getFeatures),
-            ]))
+            identify: { [self] record, context in identify(&record, context) },
+            methods: takingTurns(calls.mapValues(\.method)))
+    }
+
+    private var calls: [String: CallRow] {
+        [
+            "CreateBucket": unary(createBucket, audit: .never).costly,
+            "DeleteBucket": unary(deleteBucket, audit: .always).costly,
+            "GetBucket": unary(getBucket, audit: .never).costly,
+            "ListBuckets": unary(listBuckets, audit: .never).reserving(Self.pageByteCount).costly,
+            "SetBucketVersioning": unary(setBucketVersioning, audit: .always).costly,
+            "PutObject": unary(putObject, audit: .when { $0.object.hasTags }),
+            "UploadObject": clientStream(uploadObject, audit: .when { $0.object.hasTags }),
+            "GetObject": unary(getObject, audit: .never).reserving(VersionBody.inlineByteCountMax),
+            "DownloadObject": serverStream(downloadObject, audit: .never),
+            "DeleteObject": unary(deleteObject, audit: .never),
+            "RenameObject": unary(renameObject, audit: .never).costly,
+            "RenamePrefix": unary(renamePrefix, audit: .always).reserving(Self.pageByteCount).costly,
+            "SetObjectTags": unary(setObjectTags, audit: .always).costly,
+            "ListObjects": serverStream(listObjects, audit: .never),
+            "ListObjectVersions": serverStream(listObjectVersions, audit: .never),
+            "CreateMultipartUpload": unary(createMultipartUpload, audit: .when { !$0.attributes.tags.isEmpty }).costly,
+            "UploadPart": clientStream(uploadPart, audit: .never),
+            "CompleteMultipartUpload": unary(completeMultipartUpload, audit: .never).costly,
+            "AbortMultipartUpload": unary(abortMultipartUpload, audit: .never).costly,
+            "ListParts": unary(listParts, audit: .never).reserving(Self.pageByteCount).costly,
+            "ListMultipartUploads": unary(listMultipartUploads, audit: .never).reserving(Self.pageByteCount).costly,
+            // The field is `operations.get`. Results are copied only while the response is made, so they count once.
+            "Commit": unary(commit, audit: .when { $0.deletesSeveralOrChangesTags }).reserving(
+                ReadResult.byteCountMax, ifField: [1, 6]),
+            "Watch": serverStream(watch, audit: .never).endless,
+            "ListReleasedBodies": unary(listReleasedBodies, audit: .never).reserving(Self.pageByteCount).costly,
+            "AcknowledgeReleasedBodies": unary(acknowledgeReleasedBodies, audit: .never),
+            "GrantLease": unary(grantLease, audit: .never),
+            "KeepAlive": stream(keepAlive, audit: .never).endless,
+            "RevokeLease": unary(revokeLease, audit: .always),
+            "GetLease": unary(getLease, audit: .never).reserving(Self.pageByteCount).costly,
+            "GetFeatures": unary(getFeatures, audit: .never),
+        ]
     }
 
     /// At least the state that was read or written.

@@ -1,6 +1,7 @@
 import Authorization
 import Fairness
 import GRPCServer
+import RequestLog
 
 /// Takes calls through the node's `TenantGate`. Watches and keep-alives never enter it.
 extension MetadataService {
@@ -14,7 +15,9 @@ extension MetadataService {
             return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }
         }
         return .promised { [self] promise in
+            let wait = context.notes.clock.enter(.share)
             gate.wait(request.tenant, byteCount: call.byteCount, on: context.peer.eventLoop) { turn in
+                wait.end()
                 promise.complete { [self] in
                     guard let turn else { return .failed(GRPCStatus(S3Error.throttled)) }
                     return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }

@@ -67,6 +67,7 @@ extension MetadataService {
                 }
             }
         } catch { throw GRPCStatus(error) }
+        context.noteVersion(in: download.object)
         try await writer.write(.with { $0.object = download.object })
         var (piece, offset) = (download.first, download.range.lowerBound)
         while piece.readableBytes > 0 {

@@ -2,6 +2,7 @@ import Authorization
 import Engines
 import GRPCServer
 import MetadataState
+import RequestLog
 
 /// How a unary call is answered.
 struct UnaryCall<Response: Sendable>: Sendable {
@@ -24,6 +25,8 @@ struct UnaryCall<Response: Sendable>: Sendable {
     var atHand: @Sendable (ClientRequest) throws(S3Error) -> AtHand = { _ in .later }
     /// May turn a failure into a response (`once`).
     var recover: (@Sendable (S3Error) async throws(S3Error) -> Response)?
+    /// Set when the call is answered.
+    var notes: RequestNotes?
 }
 
 extension UnaryCall {
@@ -42,7 +45,9 @@ extension MetadataService {
         return .promised { [self] promise in
             Task {
                 do throws(S3Error) {
-                    let caller = try await newestCaller(context)
+                    let caller = try await context.notes.clock.run { () async throws(S3Error) -> Caller in
+                        try await newestCaller(context)
+                    }
                     promise.complete { [self] in answer(caller, call) }
                 } catch { promise.complete { .failed(GRPCStatus(error)) } }
             }
@@ -50,6 +55,8 @@ extension MetadataService {
     }
 
     func answer<Response>(_ caller: Caller, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
+        var call = call
+        call.notes = caller.context.notes
         do throws(S3Error) { return inTurn(try call.request(caller), caller.context, call) } catch {
             return .failed(GRPCStatus(error))
         }
@@ -69,11 +76,15 @@ extension MetadataService {
         case .now(let response): return .now(response)
         case .promised(let begin):
             return .promised { [self] promise in
-                begin { result in promise.complete { [self] in reply(result, to: request, call) } }
+                begin { result in
+                    noteAnswer(to: call)
+                    promise.complete { [self] in reply(result, to: request, call) }
+                }
             }
         case .afterWaiting:
             return .promised { [self] promise in
                 engine.awaitRead(request.read) { result in
+                    noteAnswer(to: call)
                     promise.complete { [self] in
                         switch result {
                         case .success(let read):
@@ -87,6 +98,12 @@ extension MetadataService {
             }
         case .later: return later(request, call)
         }
+    }
+
+    /// For the engine's callback, before any hop.
+    private func noteAnswer<Response>(to call: UnaryCall<Response>) {
+        let answer = engine.answer
+        call.notes?.withFacts { $0.timing.answered(answer) }
     }
 
     private func reply<Response>(

@@ -23,6 +23,7 @@ final class GRPCCall: @unchecked Sendable {
     var phase = Phase.receiving
     /// The client has not closed it, nor has the server.
     var isStreamOpen = true
+    var outcome = GRPCOutcome()
 
     // MARK: The handler
 

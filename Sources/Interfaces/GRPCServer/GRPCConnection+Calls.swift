@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOHPACK
 import NIOHTTP2
+import RequestLog
 
 extension GRPCConnection {
     private static let headers: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
@@ -75,7 +76,9 @@ extension GRPCConnection {
             var failure: (any Error)?
             do {
                 try await KeptMemory.current.withValue(memory) {
-                    try await body(call, GRPCStream(connection: self, call: call))
+                    try await call.context.notes.clock.run { () async throws in
+                        try await body(call, GRPCStream(connection: self, call: call))
+                    }
                 }
             } catch {
                 failure = error
@@ -112,8 +115,15 @@ extension GRPCConnection {
 
     // MARK: Responses
 
+    private func withID(of call: GRPCCall, _ fields: HPACKHeaders) -> HPACKHeaders {
+        var fields = fields
+        fields.add(name: RequestNotes.idHeader, value: call.context.notes.id, indexing: .nonIndexable)
+        return fields
+    }
+
     private func writeHeaders(of call: GRPCCall) {
-        write(.headers(.init(headers: Self.headers)), on: call.id)
+        // The client of a streamed response may leave before the trailers.
+        write(.headers(.init(headers: call.hasHeaders ? withID(of: call, Self.headers) : Self.headers)), on: call.id)
         // When the socket takes more, `NIOHTTP2Handler` lets DATA overtake queued headers that have not been flushed.
         if unwritableSince != nil { context?.flush() }
     }
@@ -122,11 +132,12 @@ extension GRPCConnection {
         guard call.phase == .running else { return }
         call.phase = .ended
         server.counters.countCall(.ok)
+        call.outcome.answer(nil)
         call.answerByteCount = message.bytes.readableBytes
         count(message, unsentOf: call)
         writeHeaders(of: call)
         write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
-        write(.headers(.init(headers: Self.trailers, endStream: true)), on: call.id)
+        write(.headers(.init(headers: withID(of: call, Self.trailers), endStream: true)), on: call.id)
         flushSoon()
     }
 
@@ -137,6 +148,7 @@ extension GRPCConnection {
         writeOutput(of: call)
         call.phase = .ended
         server.counters.countCall(status?.code ?? .ok)
+        call.outcome.answer(status)
         if let status { call.method?.onFailure?(status, call.context) }
         var trailers = status?.trailers ?? Self.trailers
         if !call.hasHeaders {
@@ -149,7 +161,7 @@ extension GRPCConnection {
                 trailers.add(contentsOf: own)
             }
         }
-        write(.headers(.init(headers: trailers, endStream: true)), on: call.id)
+        write(.headers(.init(headers: withID(of: call, trailers), endStream: true)), on: call.id)
         flushSoon()
         call.stopWaiting()
         call.task?.cancel()
@@ -161,7 +173,8 @@ extension GRPCConnection {
         case .http(let status):
             call.phase = .ended
             server.counters.countCall(.unknown)
-            write(.headers(.init(headers: [":status": status], endStream: true)), on: call.id)
+            (call.outcome.httpStatus, call.outcome.error) = (Int(status) ?? 400, "NotGRPC")
+            write(.headers(.init(headers: withID(of: call, [":status": status]), endStream: true)), on: call.id)
             flushSoon()
         }
     }
@@ -170,6 +183,9 @@ extension GRPCConnection {
     func streamClosed(_ id: HTTP2StreamID) {
         guard let call = calls.removeValue(forKey: id) else { return }
         call.isStreamOpen = false
+        call.outcome.sentByteCount -= call.unsentByteCount
+        call.outcome.isBrokenOff = call.phase != .ended || call.unsentByteCount > 0
+        if let answered = call.outcome.answered { call.context.notes.waited(.sending, since: answered) }
         unsentByteCount -= call.unsentByteCount
         call.unsentByteCount = 0
         if call.phase != .ended {
@@ -225,6 +241,7 @@ extension GRPCConnection {
 
     private func count(_ message: GRPCEncodedMessage, unsentOf call: GRPCCall) {
         if call.unsentByteCount == 0 { call.lastSent = loop.now }
+        call.outcome.sentByteCount += message.bytes.readableBytes
         call.unsentByteCount += message.bytes.readableBytes
         unsentByteCount += message.bytes.readableBytes
     }

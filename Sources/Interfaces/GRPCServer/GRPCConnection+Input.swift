@@ -1,6 +1,7 @@
 import HTTP1Server
 import NIOCore
 import NIOHTTP2
+import RequestLog
 
 extension GRPCConnection {
     /// The connection's own window is always open: what its streams may send bounds it.
@@ -15,7 +16,7 @@ extension GRPCConnection {
         guard calls.count + strayHandlerCount < server.limits.callCountMaxPerConnection, !hasHeardFarewell else {
             // The client may try again: nothing has been done.
             write(.rstStream(.refusedStream), on: id)
-            return
+            return recordRefusedStream(frame.headers)
         }
         if calls.isEmpty { place.speak() }
         lastCallID = id
@@ -25,7 +26,7 @@ extension GRPCConnection {
             method = server.methods[head.path]
             deadline = head.timeout.map { .now() + $0 }
         }
-        let context = GRPCContext(headers: frame.headers, deadline: deadline, peer: identifiedPeer())
+        let context = makeContext(frame.headers, deadline: deadline)
         let (share, isAssigned) = self.share(for: method, context)
         let call = GRPCCall(
             id: id, method: method, context: context, share: share, start: loop.now,
@@ -47,6 +48,7 @@ extension GRPCConnection {
 
     func receive(_ bytes: ByteBuffer, isLast: Bool, for call: GRPCCall) {
         call.hasInputEnded = call.hasInputEnded || isLast
+        call.outcome.receivedByteCount += bytes.readableBytes
         guard admit(call, receiving: bytes) else { return }
         switch call.phase {
         case .receiving:
@@ -77,6 +79,7 @@ extension GRPCConnection {
                 throw isCut ? .cutMessage : GRPCStatus(.unimplemented, "The method requires a message, but none was sent.")
             }
             call.message = nil
+            call.context.notes.waited(.body, since: call.context.notes.begin)
             start(call, with: message)
         } catch {
             end(call, error)

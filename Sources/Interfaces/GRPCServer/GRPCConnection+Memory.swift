@@ -1,6 +1,7 @@
 import HTTP1Server
 import NIOCore
 import NIOHPACK
+import RequestLog
 
 /// Counts calls against the shares of their accounts. See docs/internals/memory.md.
 extension GRPCConnection {
@@ -43,9 +44,11 @@ extension GRPCConnection {
         handlerBegins(call)
         call.isQueued = true
         watchDeadline(of: call)
+        let start = NIODeadline.now()
         call.share.buffers.take(byteCount, for: ObjectIdentifier(call)) { isGranted in
             self.loop.inbox.execute {
                 call.isQueued = false
+                call.context.notes.waited(.share, since: start)
                 if isGranted { call.adopt(byteCount) }
                 self.handlerEnds(call)
                 if call.phase == .running { answer() }
@@ -81,5 +84,6 @@ extension GRPCConnection {
         call.openByteCount = 0
         call.answerByteCount = 0
         call.memory?.release()
+        record(call.outcome, of: call.method, call.context)
     }
 }

@@ -1,6 +1,7 @@
 package import HTTP1Server
 package import NIOCore
 package import NIOHPACK
+package import RequestLog
 
 /// What a handler may know of its call besides the message.
 package struct GRPCContext: Sendable {
@@ -9,7 +10,7 @@ package struct GRPCContext: Sendable {
     /// When the client stops waiting. The server answers then by itself, and cancels the handler's task.
     package let deadline: NIODeadline?
     package let peer: GRPCPeer
-
+    package let notes: RequestNotes
 }
 
 /// The other end of a connection.

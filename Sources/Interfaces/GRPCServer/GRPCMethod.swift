@@ -1,5 +1,6 @@
 import HTTP1Server
 import NIOCore
+package import RequestLog
 package import SwiftProtobuf
 
 /// A service: its name and its methods, as they stand in the path of a call (`/rustfs.metadata.v1.Metadata/PutObject`).
@@ -24,16 +25,19 @@ package struct GRPCService: Sendable {
     ///   - descriptorSet: as of `GRPCReflection`. It tells what a request may cost to decode.
     ///   - onFailure: is told of each call that ends with an error, on its event loop.
     ///   - account: whose memory a call takes, as its `authorization` header proves. Nil: the caller is not known.
+    ///   - identify: adds the caller to a call's record.
     /// - Throws: if the descriptors cannot be read.
     package init(
         name: String, descriptorSet: String, onFailure: @escaping @Sendable (GRPCStatus, GRPCContext) -> Void,
-        account: @escaping @Sendable (GRPCContext) -> String? = { _ in nil }, methods: [String: GRPCMethod]
+        account: @escaping @Sendable (GRPCContext) -> String? = { _ in nil },
+        identify: (@Sendable (inout RequestRecord, GRPCContext) -> Void)? = nil, methods: [String: GRPCMethod]
     ) throws {
         self.init(name: name, methods: methods)
         for (method, shape) in try GRPCMessageShape.ofMethods(of: name, in: descriptorSet) {
             self.methods[method]?.shape = shape
             self.methods[method]?.onFailure = onFailure
             self.methods[method]?.account = account
+            self.methods[method]?.identify = identify
         }
     }
 }
@@ -61,6 +65,9 @@ package struct GRPCMethod: Sendable {
     private(set) var isEndless = false
     private(set) var isUpload = false
     fileprivate(set) var account: (@Sendable (GRPCContext) -> String?)?
+    fileprivate(set) var identify: (@Sendable (inout RequestRecord, GRPCContext) -> Void)?
+    /// What records call it.
+    var name = ""
     /// What a unary call with this message reserves for its response. Nil: the response is no larger than the request.
     private(set) var answerByteCount: (@Sendable (ByteBuffer) -> Int)?
 

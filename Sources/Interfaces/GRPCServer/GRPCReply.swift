@@ -27,7 +27,7 @@ package struct GRPCReplyPromise<Response: Sendable>: Sendable {
 
 extension GRPCReply {
     /// For a task on the connection's event loop.
-    func response() async throws -> Response {
+    package func response() async throws -> Response {
         switch self {
         case .now(let response): return response
         case .failed(let status): throw status
@@ -40,7 +40,7 @@ extension GRPCReply {
         }
     }
 
-    func map<Other: Sendable>(
+    package func map<Other: Sendable>(
         _ transform: @escaping @Sendable (Response) throws(GRPCStatus) -> Other
     ) -> GRPCReply<Other> {
         switch self {

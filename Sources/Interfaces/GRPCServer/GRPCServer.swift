@@ -3,6 +3,7 @@ package import Logging
 package import NIOCore
 import NIOHTTP2
 package import NIOSSL
+import RequestLog
 
 /// A gRPC server: turns the streams of connections into calls for the handlers of its services.
 ///
@@ -15,7 +16,11 @@ extension TCPServer<GRPCServerPart> {
     ) {
         var methods: [String: GRPCMethod] = [:]
         for service in services {
-            for (name, method) in service.methods { methods["/\(service.name)/\(name)"] = method }
+            for (name, var method) in service.methods {
+                // The standard health service has a `Watch`, too.
+                method.name = service.name.hasPrefix("grpc.") ? "\(service.name)/\(name)" : name
+                methods["/\(service.name)/\(name)"] = method
+            }
         }
         self.init(
             host: configuration.host, port: configuration.port, tls: configuration.tls, limits: configuration.limits.gate,
@@ -35,6 +40,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
     let methods: [String: GRPCMethod]
     let limits: GRPCServerLimits
     let timeouts: GRPCServerTimeouts
+    let requests: RequestHub
     let counters = GRPCServerCounters()
 
     private var pausedWriters: [GRPCStream.Writer] = []
@@ -45,6 +51,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         self.methods = methods
         limits = configuration.limits
         timeouts = configuration.timeouts
+        requests = configuration.requests
     }
 
     package func connect(

@@ -1,5 +1,6 @@
 package import HTTP1Server
 package import NIOSSL
+package import RequestLog
 
 /// How a gRPC server listens and what it tolerates.
 package struct GRPCServerConfiguration: Sendable {
@@ -11,6 +12,8 @@ package struct GRPCServerConfiguration: Sendable {
     package var tls: TLSConfiguration?
     package var limits = GRPCServerLimits()
     package var timeouts = GRPCServerTimeouts()
+    /// Gets a record of each call.
+    package var requests = RequestHub()
 
     package init(host: String, port: Int, tls: TLSConfiguration? = nil) {
         self.host = host

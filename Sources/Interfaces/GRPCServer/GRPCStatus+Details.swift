@@ -15,7 +15,9 @@ extension GRPCStatus {
     ///   - reason: in capitals, `LOCK_HELD`; with the domain it names the error for ever.
     ///   - domain: who defines the reason, as `metadata.rustfs.com`.
     package func with(reason: String, domain: String, metadata: [String: String] = [:]) -> GRPCStatus {
-        with(
+        var status = self
+        status.reason = reason
+        return status.with(
             Google_Rpc_ErrorInfo.with {
                 $0.reason = reason
                 $0.domain = domain

@@ -11,6 +11,9 @@ package struct GRPCStatus: Error, Sendable, Equatable, CustomStringConvertible {
     package var details: [Google_Protobuf_Any]
     /// Why the server has failed: for its log, never for the client. Nil if it is the client's fault.
     package var cause: String?
+    /// For the call's record: the reason in `ErrorInfo`, and a more exact HTTP status than that of the code.
+    var reason: String?
+    package var httpStatus: Int?
 
     package init(_ code: GRPCStatusCode, _ message: String = "", details: [Google_Protobuf_Any] = []) {
         self.code = code
@@ -35,7 +38,7 @@ extension GRPCStatus {
     }
 
     /// What a handler threw. An error that is no status is not told to the client.
-    init(thrown error: any Error) {
+    package init(thrown error: any Error) {
         self =
             switch error {
             case let status as GRPCStatus: status

@@ -1,11 +1,14 @@
 import HTTP1Server
 import NIOCore
+import RequestLog
 package import SwiftProtobuf
 
 /// The messages of a client, read as they are wanted: what is not read is not sent beyond `streamWindowByteCount`. Used by one task
 /// at a time.
 package struct GRPCRequestReader<Request: Message>: Sendable {
     let stream: GRPCStream
+    /// Sees each message before the handler does.
+    package var inspect: (@Sendable (Request) -> Void)?
 
     /// - Returns: nil when the client has sent its last one.
     package func next() async throws(GRPCStatus) -> Request? {
@@ -24,7 +27,9 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
         if let refusal = stream.call.method?.shape?.refusal(of: bytes, counting: &fieldCount) { throw refusal }
         // Handlers keep the first message of a stream after its room has been given back.
         let isLong = bytes.readableBytes > stream.connection.server.limits.streamWindowByteCount
-        return try Request(decoding: bytes, droppingUnknownFields: isLong)
+        let message = try Request(decoding: bytes, droppingUnknownFields: isLong)
+        inspect?(message)
+        return message
     }
 }
 
@@ -58,6 +63,8 @@ struct GRPCStream: Sendable {
 
     func next() async throws(GRPCStatus) -> ByteBuffer? {
         if isInLoop, let result = connection.nextMessage(of: call) { return try result.get() }
+        let wait = Phase.body.enter()
+        defer { wait.end() }
         return try await withTaskCancellationHandler {
             await withCheckedContinuation { reader in
                 connection.onLoop { connection.read(call, reader) }
@@ -74,6 +81,8 @@ struct GRPCStream: Sendable {
             if let result = connection.write(message, to: call) { return try result.get() }
             unwritten = nil
         }
+        let wait = Phase.sending.enter()
+        defer { wait.end() }
         try await withTaskCancellationHandler {
             await withCheckedContinuation { [unwritten] writer in
                 connection.onLoop { connection.awaitRoom(for: call, after: unwritten, writer) }

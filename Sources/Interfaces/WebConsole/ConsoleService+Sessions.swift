@@ -1,15 +1,14 @@
 import AccessPolicy
-import Addresses
 import AdminAPI
 import Authorization
 import Crypto
 import HTTP1Server
 import IAM
-import Logging
+import MetadataState
 import NIOHTTP1
 import OpenID
+import RequestLog
 import S3API
-import Telemetry
 
 /// Who is signed in. The browser keeps it sealed, and no node keeps anything.
 struct ConsoleSession: Codable, Sendable {
@@ -79,6 +78,13 @@ extension ConsoleService {
             return try await credential(of: session, isNewest: true)
         }
         guard !settings.barredKeys.contains(found.accessKey) else { throw .publicCredentials }
+        if let exchange = AdminExchange.current {
+            let identity = S3Identity(found)
+            exchange.notes.withFacts { $0.caller = identity }
+            exchange.note {
+                ($0.user, $0.account, $0.accessKey) = (identity.userName, found.owner.displayName, found.accessKey)
+            }
+        }
         return found
     }
 
@@ -123,14 +129,7 @@ extension ConsoleService {
 
     private func begin(_ session: ConsoleSession, _ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {
         do throws(AdminError) {
-            let caller = try await credential(of: session)
-            logger.audit(
-                "Console sign-in",
-                metadata: [
-                    "by": "\(caller.arn)", "access_key": "\(caller.accessKey)",
-                    "from": "\(NetworkAddress.text(request.remoteAddress))",
-                ])
-            return document(session, caller, request)
+            return document(session, try await credential(of: session), request)
         } catch {
             guard error.code == AdminError.signedOut.code else { throw error }
             throw refusal("The access key or the secret key is wrong, or the key is disabled.", session.accessKey, request)

@@ -7,6 +7,7 @@ package import HTTP1Server
 package import Logging
 import NIOCore
 import NIOHTTP1
+import RequestLog
 package import S3API
 import SharedOperations
 package import Telemetry
@@ -54,10 +55,26 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
 
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse { admin.respond(toMalformed: reason) }
 
+    package func note(_ unserved: HTTPUnservedRequest) {
+        admin.note(unserved, on: isForAdmin(unserved.head?.uri ?? "") ? .admin : .console)
+    }
+
+    private func isForAdmin(_ target: String) -> Bool {
+        settings.sharesAddress && !target.utf8.starts(with: "/console/".utf8) && target != "/console"
+    }
+
     package func reply(to request: HTTPRequest) -> HTTPReply {
+        if isForAdmin(request.target) { return admin.reply(to: request) }
+        let exchange = admin.beginExchange(request, on: .console)
+        let reply = exchange.runNow { self.reply(to: request, exchange) }
+        guard case .now(let response) = reply else { return reply }
+        return .now(exchange.observing(response))
+    }
+
+    private func reply(to request: HTTPRequest, _ exchange: AdminExchange) -> HTTPReply {
         let root = "/console/"
+        exchange.note { $0.operation = "page" }
         guard request.target.utf8.starts(with: root.utf8) else {
-            if settings.sharesAddress, request.target != "/console" { return admin.reply(to: request) }
             return .now(HTTPResponse(status: .found, headers: ["Location": root]))
         }
         if let refusal = admin.refusalOfHost(of: request) { return .now(refusal.inert) }
@@ -69,79 +86,98 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
         if [.GET, .HEAD].contains(request.method), let page = ConsolePage.all[path.isEmpty ? "index.html" : path] {
             return .now(page.response(to: request))
         }
+        guard let call = ConsoleCall(request.method, path) else { return .now(admin.error(.noSuchPage, request).inert) }
+        exchange.note { $0.operation = call.row.name }
         return .promised { [self] promise in
             Task {
-                let step: Step
-                do throws(AdminError) { step = try await self.step(request, path, query) } catch {
-                    step = .respond(admin.error(error, request))
-                }
-                promise.complete { [self] in take(step).map { $0.inert } }
+                let step = await exchange.run { await self.auditedStep(request, call, query, exchange.notes) }
+                promise.complete { [self] in take(step, exchange).map { $0.inert } }
             }
         }
     }
 
     /// What is left to do on the connection's event loop.
     private enum Step: Sendable {
-        case respond(HTTPResponse)
+        case respond(HTTPResponse, auditFields: Logger.Metadata = [:])
         case s3(HTTPRequest)
         case content(HTTPRequest)
         case admin(HTTPRequest, by: String)
     }
 
-    private func take(_ step: Step) -> HTTPReply {
+    private func take(_ step: Step, _ exchange: AdminExchange) -> HTTPReply {
         switch step {
-        case .respond(let response): .now(response)
-        case .s3(let request): s3.reply(to: request)
-        case .content(let request): s3.reply(to: request).map { $0.asContent }
+        case .respond(let response, _): return .now(exchange.observing(response))
+        case .s3(let request):
+            exchange.handOver()
+            return s3.reply(toConsole: request)
+        case .content(let request): return take(.s3(request), exchange).map { $0.asContent }
         case .admin(let request, let principal):
-            .later { [self] in
-                await admin.respond(to: request, by: principal) { () async throws(AdminError) in
-                    _ = try await authorize(.administerCluster, request)
+            return .later { [self] in
+                let response = await exchange.run {
+                    await admin.respond(to: request, by: principal) { () async throws(AdminError) in
+                        _ = try await authorize(.administerCluster, request)
+                    }
                 }
+                return exchange.observing(response)
             }
         }
     }
 
+    private func auditedStep(_ request: HTTPRequest, _ call: ConsoleCall, _ query: String, _ notes: RequestNotes) async -> Step
+    {
+        let step: Step
+        do throws(AdminError) { step = try await self.step(request, call, query) } catch {
+            return .respond(admin.error(error, request))
+        }
+        guard case .always(let message) = call.row.audit else { return step }
+        let identity = notes.withFacts { $0.caller as? S3Identity } ?? .anonymous
+        var fields = AuditLog.fields(action: call.row.name, by: identity, from: request.remoteAddress, requestID: notes.id)
+        if case .respond(_, let more) = step { fields.merge(more) { $1 } }
+        logger.audit("\(message)", metadata: fields)
+        notes.withFacts { $0.isAudited = true }
+        return step
+    }
+
     /// A target that is passed on stands in the query: in a path, browsers would resolve the `..` that a key may have.
-    private func step(_ request: HTTPRequest, _ path: String, _ query: String) async throws(AdminError) -> Step {
-        switch (request.method, path) {
-        case (.GET, "api/sign-in"): return .respond(waysToSignIn)
-        case (.POST, "api/sign-in"): return .respond(try await signInByKey(request))
-        case (.POST, "api/openid/begin"): return .respond(try await leaveForProvider(request))
-        case (.POST, "api/openid/finish"): return .respond(try await signInByProvider(request))
-        case (.GET, "api/session"): return .respond(try await renew(request))
-        case (_, "api/s3"): return .s3(try signed(request, target: query, by: try await caller(of: request)))
-        case (.POST, "api/iam"):
+    private func step(_ request: HTTPRequest, _ call: ConsoleCall, _ query: String) async throws(AdminError) -> Step {
+        switch call {
+        case .waysToSignIn: return .respond(waysToSignIn)
+        case .signIn: return .respond(try await signInByKey(request))
+        case .beginOpenID: return .respond(try await leaveForProvider(request))
+        case .finishOpenID: return .respond(try await signInByProvider(request))
+        case .session: return .respond(try await renew(request))
+        case .s3: return .s3(try signed(request, target: query, by: try await caller(of: request)))
+        case .iam:
             return .s3(
                 try signed(request, target: "/", by: try await caller(of: request), form: try request.smallBody(upTo: 64 << 10))
             )
-        case (.POST, "api/share"): return .respond(try await share(request))
-        case (.GET, "api/content"): return .respond(try await contentTicket(request, target: query))
-        case (.GET, "content"): return .content(try await content(request, ticket: query))
-        case (.GET, "api/buckets"):
+        case .share: return try await share(request)
+        case .contentTicket: return .respond(try await contentTicket(request, target: query))
+        case .content: return .content(try await content(request, ticket: query))
+        case .buckets:
             let caller = try await caller(of: request, isNewest: true)
             do throws(S3Error) {
                 return .respond(HTTPResponse(json: try await buckets(after: query, request, by: caller)))
             } catch { throw AdminError(error) }
-        case (.GET, "api/lifecycle"):
+        case .lifecycle:
             try await authorize(.administerCluster, request)
             guard let node = admin.node else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await node.lifecycle()))
-        case (.POST, "api/lifecycle/preview"):
+        case .previewLifecycle:
             return .respond(HTTPResponse(json: try await previewLifecycle(request, on: admin.node)))
-        case (.GET, "api/stores"):
+        case .stores:
             // The page polls this, which through `api/admin` would fill the audit trail.
             try await authorize(.administerCluster, request)
             guard let node = admin.node else { throw .noSuchPage }
             return .respond(HTTPResponse(json: try await node.stores()))
-        case (.GET, "api/workers"):
+        case .workers:
             try await authorize(.administerCluster, request)
             guard let node = admin.node else { throw .noSuchPage }
             return .respond(HTTPResponse(json: node.workers()))
-        case (.GET, "api/tenants"):
+        case .tenants:
             try await authorize(.administerCluster, request)
             return .respond(HTTPResponse(json: await admin.tenantList()))
-        case (.GET, "api/overview"):
+        case .overview:
             let viewer = try await authorize(.viewCluster, request)
             var summary = await admin.node?.summary()
             // They may belong to other accounts, and the page does not show them.
@@ -157,14 +193,13 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
                 quotasNearLimit: mayAdminister ? summary?.quotasNearLimit : nil,
                 accountsNearLimit: mayAdminister ? summary?.accountsNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
-        case (.GET, "api/audit"):
+        case .audit:
             try await authorize(.administerCluster, request)
             return .respond(HTTPResponse(json: trail.entries))
-        case (_, "api/admin"):
+        case .admin:
             var passed = request
             passed.target = query
             return .admin(passed, by: try await authorize(.administerCluster, request).arn)
-        default: throw .noSuchPage
         }
     }
 
@@ -199,7 +234,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
         return try signed(request, target: content.target, by: try await credential(of: content.session))
     }
 
-    private func share(_ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {
+    private func share(_ request: HTTPRequest) async throws(AdminError) -> Step {
         let caller = try await caller(of: request)
         let fields = try request.fields("target", "host", "seconds")
         let (target, host) = (try fields.text("target"), try fields.text("host"))
@@ -209,9 +244,9 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
         do throws(S3Error) { signed = try signer(caller).presigned(target, host: host, seconds: seconds) } catch {
             throw AdminError(error)
         }
-        logger.audit(
-            "Console link shared", metadata: ["by": "\(caller.arn)", "path": "\(target.prefix(256))", "seconds": "\(seconds)"])
-        return HTTPResponse(json: Link(target: signed, seconds: seconds))
+        return .respond(
+            HTTPResponse(json: Link(target: signed, seconds: seconds)),
+            auditFields: ["path": "\(target.prefix(256))", "seconds": "\(seconds)"])
     }
 }
 

@@ -322,7 +322,7 @@ extension Node {
                 eventualReadiness: { await status.readiness(of: backend.engine, forEventualReads: true) },
                 livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
                 node: node, access: access, tenants: { TenantDocument.all(backend.gate.figures) },
-                credentials: AdminCredentials(configuration, at: address, logger), logger: logger)
+                credentials: AdminCredentials(configuration, at: address, logger), requests: server.requests, logger: logger)
         }
         func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) -> HTTPServer {
             HTTPServer(
@@ -363,6 +363,7 @@ extension Node {
         guard let address = configuration.grpc.address else { return nil }
         let limits = configuration.s3.limits
         var grpc = GRPCServerConfiguration(host: address.host, port: address.port, tls: certificates.s3?.serverTLS)
+        grpc.requests = self.server.requests
         grpc.limits.connectionCountMax = connections.grpc
         grpc.limits.connectionCountMaxPerAddress = limits.connectionCountMaxPerAddress
         grpc.limits.budget = budget

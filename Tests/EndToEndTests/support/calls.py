@@ -32,9 +32,9 @@ def _iam() -> dict[str, str]:
 
 
 def _console() -> list[str]:
-    switch = _source("Interfaces/WebConsole/ConsoleService.swift").split("switch (request.method, path)")[1].split("default:")[0]
-    rows = re.findall(r'\((?:\.([A-Z]+)|_), "(.+?)"\)', switch)
-    assert len(rows) >= len(re.findall(r"^ {8}case ", switch, re.MULTILINE)) > 0, "a route of the console has an unknown form"
+    table = _source("Interfaces/WebConsole/ConsoleCall.swift")
+    rows = re.findall(r'\bRow\(\s*(?:\.([A-Z]+)|nil), "(.+?)"', table)
+    assert len(rows) == len(re.findall(r"\bRow\(", table)) > 0, "a route of the console has an unknown form"
     return [f"{method or 'ANY'} {path}" for method, path in rows]
 
 

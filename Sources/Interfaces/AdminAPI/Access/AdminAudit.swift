@@ -2,6 +2,7 @@ import Addresses
 import HTTP1Server
 import Logging
 import NIOHTTP1
+import RequestLog
 import Synchronization
 import Telemetry
 
@@ -41,6 +42,10 @@ final class AdminAudit: Sendable {
         }
         if !event.target.isEmpty { metadata["target"] = "\(event.target)" }
         if leftOutCount > 0 { metadata["left_out"] = "\(leftOutCount)" }
+        if let notes = AdminExchange.current?.notes {
+            metadata["request-id"] = "\(notes.id)"
+            notes.withFacts { $0.isAudited = true }
+        }
         logger.audit("administration", metadata: metadata)
     }
 }

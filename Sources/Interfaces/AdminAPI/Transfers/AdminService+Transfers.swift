@@ -29,6 +29,8 @@ extension AdminService {
 
     func respond(to request: HTTPRequest, transfer route: TransferRoute) async -> HTTPResponse {
         var caller: AdminCaller?
+        AdminExchange.current?.note { ($0.operation, $0.isOpenEnded) = (route.action, true) }
+        defer { AdminExchange.current?.note(caller: caller) }
         do throws(AdminError) {
             guard request.method == .POST else {
                 throw AdminError(
