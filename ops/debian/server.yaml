@@ -11,6 +11,11 @@ s3:
 #   certificate_file: /etc/rustfs-metadata/server.crt
 #   private_key_file: /etc/rustfs-metadata/server.key
 
+# One line for each request. Install logrotate to rotate the file.
+# log:
+#   access:
+#     target: /var/log/rustfs-metadata/access.log
+
 admin:
   address: "127.0.0.1:9100"
   token_file: /etc/rustfs-metadata/admin-token

@@ -630,6 +630,16 @@ groups:
           summary: "Node {{ $labels.instance }} cannot load its new {{ $labels.certificate }} certificate"
           description: Fix the files before the node restarts. See docs/operations/certificates.md#refused-files
 
+      - alert: MetadataAccessLogIncomplete
+        expr: increase(rustfs_metadata_access_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} has dropped lines of its access log"
+          description: >-
+            The target is failing or too slow. `rustfs-admin worker list` on that node shows the cause.
+            See docs/operations/audit.md#when-the-target-falls-behind
+
       - alert: MetadataWorkerStuck
         expr: rustfs_metadata_worker_stuck{job="rustfs-metadata"} == 1
         for: 5m

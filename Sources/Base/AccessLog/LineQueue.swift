@@ -5,6 +5,8 @@ package struct LineQueue: Sendable {
         package var waitingCount = 0
         package var writtenCount = 0
         package var droppedCount = 0
+
+        package init() {}
     }
 
     private struct Batch {

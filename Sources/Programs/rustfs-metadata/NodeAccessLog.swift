@@ -26,7 +26,9 @@ struct NodeAccessLog {
         let reserve = (configuration.dataDirectory, UInt64(configuration.storage.reservedBytes) * 5 / 2)
         let target: any LineTarget
         switch access.target {
-        case .off: return nil
+        case .off:
+            server.metrics.registerCollector { Self.samples(LineQueue.Figures()) }
+            return nil
         case .standardOutput: target = FileTarget(path: nil, reserve: reserve)
         case .file(let path): target = FileTarget(path: path, reserve: reserve)
         case .webhook(let url):
@@ -37,14 +39,15 @@ struct NodeAccessLog {
         let writer = AccessLogWriter(to: target, node: "\(node)", byteCountMax: access.bufferBytes)
         (self.writer, logger) = (writer, server.logger)
         server.requests.setAccessLog { writer.add($0) }
-        server.metrics.registerCollector {
-            let figures = writer.figures
-            return [
-                .counter("access_log_written_lines", "Lines that the access log's target has taken.", figures.writtenCount),
-                .counter("access_log_dropped_lines", "Lines that are missing from the access log.", figures.droppedCount),
-                .gauge("access_log_waiting_bytes", "Size of the lines that wait for the target.", figures.waitingByteCount),
-            ]
-        }
+        server.metrics.registerCollector { Self.samples(writer.figures) }
+    }
+
+    private static func samples(_ figures: LineQueue.Figures) -> [MetricSample] {
+        [
+            .counter("access_log_written_lines", "Lines that the access log's target has taken.", figures.writtenCount),
+            .counter("access_log_dropped_lines", "Lines that are missing from the access log.", figures.droppedCount),
+            .gauge("access_log_waiting_bytes", "Size of the lines that wait for the target.", figures.waitingByteCount),
+        ]
     }
 
     static func check(_ configuration: ServerConfiguration, _ report: ServerConfiguration.CheckReport) {
