@@ -7,7 +7,9 @@ jumps of these functions.
 import argparse
 import collections
 import gzip
+import itertools
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -83,12 +85,30 @@ def run_quietly(*command):
         sys.exit(result.stdout)
 
 
+def symbols_for_gaps(functions: set[str]) -> list[str]:
+    """Options for objcopy that name the anonymous code after these functions.
+
+    When several modules emit the same helper, the linker keeps every copy but names only one. Without debug information the others
+    have no unwind entry either. BOLT then takes them for padding, and skips the function that precedes them."""
+    sections = subprocess.check_output(["readelf", "--sections", "--wide", LINKED], text=True)
+    text = int(re.findall(r" \.text +PROGBITS +(\w+)", sections)[0], 16)
+    table = subprocess.check_output(["nm", "--defined-only", "--print-size", "--numeric-sort", LINKED], text=True)
+    symbols = [(int(start, 16), int(size, 16), name) for start, size, name in re.findall(r"^(\w+) (\w+) [TtWw] (\S+)$", table, re.MULTILINE)]
+    gaps = []
+    for (start, size, name), (following, _, _) in itertools.pairwise(symbols):
+        end = (start + size + 15) // 16 * 16
+        if name in functions and end < following:
+            gaps.append(f"--add-symbol=anonymous_{end:x}=.text:{end - text},local,function")
+    return gaps
+
+
 def profile(functions, work):
     """As the text of YAML."""
     # BOLT writes `/1` behind the name of a local symbol.
     (work / "functions").write_text("".join(f"{function}\n{function}/1\n" for function in functions))
     # The room that script/link has made cannot be written to, and so cannot take counters.
-    run_quietly("llvm-objcopy", "-N", "__bolt_reserved_start", "-N", "__bolt_reserved_end", LINKED, work / LINKED.name)
+    without_room = ["-N", "__bolt_reserved_start", "-N", "__bolt_reserved_end"]
+    run_quietly("llvm-objcopy", *without_room, *symbols_for_gaps(set(functions)), LINKED, work / LINKED.name)
     bolt = [TOOLS / "llvm-bolt", work / LINKED.name, f"--funcs-file-no-regex={work / 'functions'}"]
     counting = ["--instrument", f"--instrumentation-file={work / 'counts'}", "--instrumentation-file-append-pid"]
     run_quietly(*bolt, *counting, "-o", work / "server")
