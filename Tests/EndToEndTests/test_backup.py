@@ -245,7 +245,7 @@ def test_the_operators_program_knows_which_options_belong_to_looking(file):
     for mistake in mistakes:
         refused = look(*mistake)
         assert refused.code == 64 and refused.err and refused.out == "", refused
-    assert "--path <file.snap>" in look("--help").out
+    assert "--path <location>" in look("--help").out
 
 
 def test_a_file_without_the_bodies_that_it_names_is_not_restored(file, workspace):

@@ -162,6 +162,7 @@ def test_the_commands_of_the_timer_and_the_cron_job_store_a_backup(single, targe
         single.run(f"RUSTFS_BACKUP_TO=s3://backups/{name}/; {command}", token=name == "job")
         after = recorded(single.node)
         assert after["id"] != before["id"] and list(stored(target, f"{name}/").values()) == [after["bytes"]]
+        assert not after["differential"], "a scheduled backup must not rely on a base that nobody has read"
 
 
 def test_the_compose_service_retries_soon_then_waits_a_day_and_stops_on_a_signal(single):

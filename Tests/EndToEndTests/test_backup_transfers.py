@@ -1,6 +1,8 @@
 """Snapshots that rustfs-admin moves between a node and files, pipes and S3."""
 
+import concurrent.futures
 import contextlib
+import gzip
 import json
 import os
 import re
@@ -13,6 +15,7 @@ from support.admin import ADMIN_BINARY, ask
 from support.bodies import get, put, wait_for_no_bodies
 from support.clients import make_client
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
+from support.disk import SmallDisk
 from support.outside import stores_section
 from support.server import USERS
 
@@ -93,6 +96,19 @@ def site(workspace, make_outside):
         yield site
 
 
+@pytest.fixture
+def options(site, outside):
+    return {"admin": {"token_file": site.token_file}, "extra": stores_section(outside), "storage": {"cache_bytes": 0}}
+
+
+@pytest.fixture
+def own(site, own_cluster, options):
+    """A site whose outside store the test may break."""
+    own = Site(own_cluster(1, **options).start().nodes[0], site.token_file, site.target)
+    assert own.node.client().request("PUT", "/moved").status == 200
+    return own
+
+
 @pytest.mark.parametrize("route", ROUTES)
 def test_transfers_need_credentials_even_on_loopback(site, server, route):
     class Open:
@@ -165,15 +181,62 @@ def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_
     site.write("/far/claimed")
 
 
+def test_damage_in_a_stored_base_is_found_where_it_lies(site, tmp_path):
+    full = site.create(site.url("base.snap"), "--self-contained")["path"]
+    site.write("/near/added")
+    small = site.create(site.url("on-base.snap"), "--base", full, "--verify-base")
+    whole, inspect = site.target.get("base.snap"), ("inspect", "--temp-dir", tmp_path, "--from", small["path"])
+    report = json.loads(site.run(*inspect, "--base", "-", "--output", "json", feed=whole))
+    assert report["id"] == small["id"] and report["verified"] and report["base"]["verified"]
+    assert b"the base was not read" in site.run(*inspect)
+    site.run(*inspect, "--base", small["path"], code=1, says="is not the base")
+    site.run("inspect", "--from", "-", feed=site.target.get("on-base.snap")[:-1], code=1, says="truncated")
+
+    site.target.put("base.snap", whole.replace(site.contents["/far/a"][:20], bytes(20)))
+    site.run(*inspect, "--base", full, code=1, says=f"{full} is damaged")
+    site.run(*inspect, "--base", full, program=[BINARY, "snapshot"], code=65, says=f"{full} is damaged")
+    with site.leaving_nothing():
+        site.run("create", "--to", tmp_path, "--base", full, "--verify-base", code=1, says=f"{full} is damaged")
+    assert not list(tmp_path.iterdir())
+    site.run(*inspect, "--quick", code=64, says="needs a local file")
+
+
+def test_mistaken_locations_are_explained(site):
+    site.run("restore", "--yes", "--from", site.url("daily/"), code=64, says="is a prefix")
+    site.run("restore", "--yes", "--from", "-", feed=gzip.compress(b"RFSMBKUP"), code=1, says="gzip -d")
+    site.run("delete", "--yes", "--path", site.url("a.snap"), code=64, says="only local files")
+    site.run("inspect", "--from", site.url("none"), code=66, says="NoSuchKey")
+    site.run("inspect", "--from", "-", "--base", "-", code=64, says="Only one")
+
+
+def test_small_outside_bodies_are_fetched_ahead(own, outside, tmp_path):
+    own.run("bucket", "place", "--in", "far", "--bucket", "moved", program=[ADMIN_BINARY])
+    for number in range(10):
+        own.write(f"/moved/{number}")
+    with outside.proxy.fault("slow", "GET", "/bodies/") as held:
+        process = own.begin("create", "--to", "-", "--self-contained")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            whole = pool.submit(end, process, 0, "")
+            try:
+                wait_until(lambda: held.hits >= 8, 20, "eight requests at a time")
+            finally:
+                held.ended.set()
+    assert all(body in whole.result() for body in own.contents.values())
+    own.run("inspect", "--from", "-", feed=whole.result())
+    with own.leaving_nothing(), outside.proxy.fault("denied", "GET", "/bodies/"):
+        own.run("create", "--to", tmp_path / "denied.snap", "--self-contained", code=1, says="broke off")
+
+
 def test_the_clusters_own_bucket_is_refused_but_its_namesake_is_not(site):
     own, bucket, key = make_client(site.node), site.target.bucket, 'own/"ü".snap'
     own.create_bucket(Bucket=bucket)
     own.create_multipart_upload(Bucket=bucket, Key=key)
     access, secret = USERS["root"]
-    with site.leaving_nothing():
-        site.run(
-            "create", "--to", site.url(key), "--s3-endpoint", site.node.s3_url, code=64, says="would be lost with it",
-            AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret, AWS_SECRET_ACCESS_KEY_FILE="")
+    for level in ("linearizable", "eventual"):
+        with site.leaving_nothing():
+            site.run(
+                "create", "--to", site.url(key), "--s3-endpoint", site.node.s3_url, "--consistency", level, code=64,
+                says="would be lost with it", AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret, AWS_SECRET_ACCESS_KEY_FILE="")
     assert len(own.list_multipart_uploads(Bucket=bucket)["Uploads"]) == 1
     site.create(site.url(key), "--without-data")
 
@@ -214,19 +277,21 @@ def test_a_repeated_completion_keeps_its_claim_if_the_keys_may_only_write(site):
     assert site.target.keys("blind.snap") and site.export()["claim"] in site.traces()[0]
 
 
-def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(site, own_cluster, outside, tmp_path):
-    options = {"admin": {"token_file": site.token_file}, "extra": stores_section(outside), "storage": {"cache_bytes": 0}}
-    own = Site(own_cluster(1, **options).start().nodes[0], site.token_file, site.target)
-    assert own.node.client().request("PUT", "/moved").status == 200
+def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(own, options, own_cluster, outside, tmp_path):
     own.write("/moved/a")
     own.write("/moved/b")
     base = own.create(tmp_path / "full.snap")["path"]
     own.run("bucket", "place", "--in", "far", "--bucket", "moved", "--move", program=[ADMIN_BINARY])
     wait_for_no_bodies([own.node])
     pair = ["--from", own.create(tmp_path / "small.snap", "--base", base)["path"], "--base", base]
-    outside.delete(min(outside.segments()))
+    heir, damaged = own_cluster(1, **options).nodes[0], tmp_path / "damaged.snap"
+    damaged.write_bytes((tmp_path / "full.snap").read_bytes().replace(own.contents["/moved/a"][:20], bytes(20)))
+    # The environment has the admin token, and the configuration has its file.
+    rescue = ("restore", *pair[:3], damaged, "--skip-lost", "--config", heir.configuration_path, "--data-dir", tmp_path / "data")
+    assert b"has damaged bodies (1 in all), but no object is lost" in own.run(*rescue, program=[BINARY])
+    assert b"also in the base" in own.run("inspect", *pair)
 
-    heir = own_cluster(1, **options).nodes[0]
+    outside.delete(min(outside.segments()))
     done = backups.run("restore", *pair, "--skip-lost", "--config", heir.configuration_path, "--data-dir", heir.data)
     assert done.returncode == 0, done.stderr
     own.expect(heir.cluster.start().nodes[0])
@@ -235,9 +300,27 @@ def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(site, ow
 
     for key in outside.keys():  # noqa: SIM118
         outside.delete(key)
-    rest = own.create(tmp_path / "rest.snap", "--base", base, "--skip-lost")["path"]
-    own.run("restore", "--from", rest, "--base", base, "--yes")
+    rest = own.create(tmp_path / "rest.snap", "--base", base, "--skip-lost")
+    assert "claim" not in rest
+    own.run("restore", "--from", rest["path"], "--base", base, "--yes")
     own.expect(own.node)
+
+
+@pytest.mark.long
+def test_the_space_check_counts_the_bodies_that_the_base_supplies(own, outside, tmp_path):
+    own.write("/moved/a", 24 << 20)
+    base = own.create(tmp_path / "full.snap")["path"]
+    own.run("bucket", "place", "--in", "far", "--bucket", "moved", "--move", program=[ADMIN_BINARY])
+    wait_for_no_bodies([own.node])
+    pair = ["--from", own.create(tmp_path / "small.snap", "--base", base)["path"], "--base", base]
+    outside.delete(min(outside.segments()))
+    try:
+        disk = SmallDisk(tmp_path / "disk", "20m")
+    except (OSError, subprocess.CalledProcessError):
+        pytest.skip("this user cannot mount a file system")
+    with contextlib.closing(disk):
+        done = backups.run("restore", *pair, "--config", own.node.configuration_path, "--data-dir", disk.path)
+        assert done.returncode == 1 and re.search(r"needs 25\d{6} bytes, but only", done.stderr), done.stderr
 
 
 def test_a_key_that_appears_meanwhile_is_not_replaced(site):

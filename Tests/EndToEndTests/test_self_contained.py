@@ -64,7 +64,10 @@ def test_a_pair_restores_encrypted_and_locked_objects_with_and_without_the_store
 
     for key in outside.keys():  # noqa: SIM118
         outside.delete(key)
+    assert rustfs_admin("store", "claims", node=node).code == 69
     assert "local now" in snapshot(node, *restore)
+    assert rustfs_admin("store", "claims", node=node).code == 0
+    assert "NoSuchClaim" in rustfs_admin("store", "drop-claim", "backup-old", "--yes", node=node).err
     check(cluster.nodes)
     assert put(node, "/secrets/new", body).status == 200
     for each in cluster.nodes:
@@ -84,8 +87,8 @@ def test_the_claim_holds_off_the_collector_and_does_not_outlast_a_crash(make, ou
     node, path = cluster.nodes[0], tmp_path / "file.snap"
     assert node.client().request("PUT", "/far").status == 200
     place(node, "far", "far")
-    # The first body fills all buffers, so the second one waits until somebody reads the pipe.
-    assert put(node, "/far/first", bytes(48 << 20)).status == put(node, "/far/second", body := os.urandom(SIZE)).status == 200
+    # The first body fills all buffers, so the second one, which is too large to be read ahead, waits for the pipe.
+    assert put(node, "/far/first", bytes(48 << 20)).status == put(node, "/far/second", body := os.urandom(3 << 20)).status == 200
 
     def begin():
         command = [ADMIN_BINARY, "metadata", "snapshot", "create", "--to", "-", "--self-contained", "--rate-mib", "1000"]
