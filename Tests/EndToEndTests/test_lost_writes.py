@@ -24,6 +24,7 @@ def change(node, method, path, query="", body=b"", headers=None):
 def offline(node, *arguments, refusal=None):
     done = backups.run(*arguments, "--config", node.configuration_path, "--data-dir", node.data)
     assert done.returncode == (1 if refusal else 0) and (refusal or "") in done.stderr, done
+    assert ("offline command" in done.stderr) == (not refusal), done
     return done.stdout
 
 

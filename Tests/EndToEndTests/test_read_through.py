@@ -41,6 +41,14 @@ def names(s3, bucket, operation="list_objects_v2", **options):
     return found
 
 
+def test_the_feed_tells_a_copy_from_the_write_that_needed_it(switch, own_server):
+    s3 = switch("acted", [("k", b"old")], versioned=True)
+    s3.put_object(Bucket="acted", Key="k", Body=b"new")
+    own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
+    changes = ask(own_server, "GET", "/metadata/changes?from=oldest&bucket=acted")[1]["changes"]
+    assert [change["actor"] for change in changes if "key" in change] == ["(read-through)", "rustfsadmin"]
+
+
 def test_notes_offer_no_way_around_a_quota(source, switch, own_server):
     s3 = switch("noted", [(key, b"old") for key in ("denied", "replaced", "there")])
     own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])

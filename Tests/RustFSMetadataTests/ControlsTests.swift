@@ -30,6 +30,21 @@ struct ControlsTests {
         await engine.close()
     }
 
+    @Test("The feed names the library's owner, even in another account's bucket")
+    func actorOfChanges() async throws {
+        try await use { server in
+            try await server.write(CreateBucket(name: "theirs", owner: owner, location: ""))
+        } _: { engine in
+            try await engine.putObject("a", in: "theirs", .bytes([]))
+            try await engine.setVersioning(true, of: "theirs")
+            await engine.close()
+            let server = try await EngineOpening.local(EngineConfiguration(directory: directory, logger: .silent))
+            let page = try? await server.listChanges(ListChanges(after: nil, buckets: ["theirs"]))
+            await server.close()
+            #expect(page?.changes.map(\.record.cause.actor) == ["owner", "rustfsadmin", "rustfsadmin"])
+        }
+    }
+
     private func put(_ protection: ObjectProtection? = nil) -> PutObject {
         let byteCount = Int(CipherLayout.storedSize(of: 10, isEncrypted: protection?.isEncrypted ?? false))
         return PutObject(

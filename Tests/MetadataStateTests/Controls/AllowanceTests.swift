@@ -195,6 +195,9 @@ import Testing
         try harness.plant(full.encode(), at: KeySchema.bucketCount(of: Sample.owner.canonicalID))
         #expect(try StateChecker.check(harness.store.makeSnapshot()).problems.contains { $0.contains("their buckets") })
         #expect(try harness.code(Sample.createBucket("more")) == .quotaExceeded)
+        harness.cause = ChangeCause(actor: "(bootstrap)")
+        for change in [Sample.createBucket("declared"), Sample.deleteBucket("declared")] { try harness.make(change) }
+        harness.cause = ChangeCause(actor: "client")
         for change in [
             Sample.createBucket("theirs", owner: Sample.stranger), Sample.deleteBucket("two"), Sample.createBucket("instead"),
             Self.allow(4 << 30), Sample.createBucket("more"),
