@@ -46,7 +46,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
     private var pausedWriters: [GRPCStream.Writer] = []
     private var lastPause = NIODeadline.now()
 
-    init(loop: ServerLoop, methods: [String: GRPCMethod], configuration: GRPCServerConfiguration) {
+    package init(loop: ServerLoop, methods: [String: GRPCMethod], configuration: GRPCServerConfiguration) {
         self.loop = loop
         self.methods = methods
         limits = configuration.limits
