@@ -11,8 +11,8 @@ package final class AsyncLock: Sendable {
 
     /// - Parameter isUrgent: it goes ahead of all tasks that are not.
     package func lock(isUrgent: Bool = false) async {
-        let waiting = Phase.share.enter()
-        defer { waiting.end() }
+        let sharing = Phase.share.enter()
+        defer { sharing.end() }
         await withCheckedContinuation { task in
             let isMine = waiting.withLock { waiting in
                 if waiting.isHeld {
