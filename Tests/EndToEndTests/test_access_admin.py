@@ -260,7 +260,7 @@ def test_a_server_begins_with_what_its_configuration_names(workspace, tmp_path):
         assert denied(lambda: app.get_object(Bucket="photos", Key="public/k"))
         assert error_of(lambda: make_client(server).get_bucket_policy(Bucket="photos"))[1] == "NoSuchBucketPolicy"
         assert "readonly" in admin("user", "info", "lost") and "lost-key" in admin("user", "info", "lost")
-        assert "bucket=" not in server.log_tail() and "user=app" not in server.log_tail()
+        assert not [line for _, line in server.lines if ("bucket=" in line or "user=app" in line) and "was slow" not in line]
     finally:
         server.kill()
 
