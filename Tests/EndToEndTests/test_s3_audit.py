@@ -1,0 +1,220 @@
+"""The audit lines and the access log of the S3 port."""
+
+import collections
+import datetime
+import json
+import signal
+import urllib.parse
+import uuid
+
+import pytest
+import requests
+
+from support.clients import connect, error_of, head_bytes, make_client, make_user, raw, signed_headers
+from support.server import USERS, Server, wait_for, write_configuration
+from test_iam import allow, policy, session_client
+
+BYPASS = {"x-amz-bypass-governance-retention": "true"}
+
+
+@pytest.fixture(scope="module")
+def node(workspace):
+    node = Server(workspace / "data", write_configuration(workspace / "server.yaml", "log:\n  format: json\n"),
+                  environment={"RUSTFS_LOG_ACCESS_TARGET": "stdout"})
+    yield node.start()
+    assert node.stop() == 0
+    assert set(collections.Counter(each["request_id"] for each in printed(node, "out")).values()) <= {1}
+
+
+@pytest.fixture(scope="module")
+def keys(node):
+    return make_user(node, "ann", {"Action": ["s3:*", "sts:*"]})
+
+
+@pytest.fixture(scope="module")
+def ann(node, keys):
+    return make_client(node, keys)
+
+
+@pytest.fixture
+def vault(ann):
+    name = f"vault-{uuid.uuid4().hex}"
+    ann.create_bucket(Bucket=name, ObjectLockEnabledForBucket=True, ObjectOwnership="ObjectWriter")
+    return name
+
+
+def printed(node, stream):
+    return [json.loads(line) for name, line in list(node.lines) if name == stream and line.startswith("{")]
+
+
+def id_of(answer):
+    return (answer["ResponseMetadata"]["HTTPHeaders"] if isinstance(answer, dict) else answer.headers)["x-amz-request-id"]
+
+
+def has(line, **fields):
+    assert {name: line.get(name) for name in fields} == fields, line
+
+
+def record(node, answer=None, **fields):
+    fields = fields or {"request_id": id_of(answer)}
+    [found] = wait_for(lambda: [each for each in printed(node, "out") if fields.items() <= each.items()], what=fields)
+    return found
+
+
+def lines(node, answer, message):
+    return [each["metadata"] for each in printed(node, "err") if each["message"] == message and each["metadata"]["request-id"] == id_of(answer)]
+
+
+def audited(node, answer, message="S3 access changed"):
+    [found] = wait_for(lambda: lines(node, answer, message), what=message)
+    return found
+
+
+def lock(s3, bucket, key, mode="GOVERNANCE"):
+    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+    return s3.put_object(Bucket=bucket, Key=key, ObjectLockMode=mode, ObjectLockRetainUntilDate=until)["VersionId"]
+
+
+def test_a_bypass_is_audited_whether_it_works_or_not(node, ann, keys, vault):
+    key = 'a "key"\nü'
+    version = lock(ann, vault, key)
+    line = audited(node, ann.delete_object(Bucket=vault, Key=key, VersionId=version, BypassGovernanceRetention=True))
+    has(line, action="DeleteObject", user="ann", access_key=keys[0], bucket=vault, key=key, version=version, result="done", bypass_governance="true")
+    assert line["from"].startswith("127.0.0.1:")
+    version = lock(ann, vault, "k", "COMPLIANCE")
+    refusal = error_of(lambda: ann.delete_object(Bucket=vault, Key="k", VersionId=version, BypassGovernanceRetention=True))[2]
+    has(audited(node, refusal, "S3 access change failed"), user="ann", version=version, result="AccessDenied")
+    has(record(node, raw(node, "DELETE", f"/{vault}/k?versionId={version}", BYPASS, sign=False)), status=403, audit=None)
+
+
+def test_a_batch_names_every_key_with_its_result(node, ann, vault):
+    weak, strong = lock(ann, vault, "weak"), lock(ann, vault, "strong", "COMPLIANCE")
+    names = [f"{number} %20?versionId={'x' * 900}" for number in range(20)]
+    objects = [{"Key": "strong", "VersionId": strong}, {"Key": "weak", "VersionId": weak}] + [{"Key": name} for name in names]
+    answer = ann.delete_objects(Bucket=vault, Delete={"Objects": objects, "Quiet": True}, BypassGovernanceRetention=True)
+    has(audited(node, answer), action="DeleteObjects", bypass_governance="true")
+    has(audited(node, answer, "S3 deletion failed"), objects=f"strong?versionId={strong}", result="AccessDenied")
+    lists = [line["objects"] for line in lines(node, answer, "S3 objects deleted")]
+    assert [urllib.parse.unquote(item) for item in " ".join(lists).split(" ")] == [f"weak?versionId={weak}", *names]
+    assert max(map(len, lists)) < 8192
+
+
+def test_grants_tags_and_protections_are_audited_and_plain_requests_are_not(node, ann, vault):
+    tags, source = {"TagSet": [{"Key": "a", "Value": "b"}]}, f"{vault}/k"
+    for method, arguments in [
+        ("put_object", {"Key": "k", "ACL": "public-read"}), ("put_object", {"Key": "k", "Tagging": "a=b"}),
+        ("create_multipart_upload", {"Key": "k", "GrantRead": f'id="{"a" * 64}"'}),
+        ("copy_object", {"Key": "c", "CopySource": source, "TaggingDirective": "REPLACE"}),
+        ("put_object_tagging", {"Key": "k", "Tagging": tags}), ("delete_object_tagging", {"Key": "k"}),
+        ("put_object_retention", {"Key": "k", "Retention": {}}), ("put_bucket_tagging", {"Tagging": tags}),
+        ("put_bucket_versioning", {"VersioningConfiguration": {"Status": "Enabled"}}),
+        ("put_bucket_notification_configuration", {"NotificationConfiguration": {}}),
+    ]:
+        line = audited(node, getattr(ann, method)(Bucket=vault, **arguments))
+        has(line, action=ann.meta.method_to_api_mapping[method], key=arguments.get("Key"), source=arguments.get("CopySource"))
+    for answer in [ann.put_object(Bucket=vault, Key="k", ACL="private"), ann.delete_object(Bucket=vault, Key="k")]:
+        has(record(node, answer), audit=None, version=answer["VersionId"])
+
+
+def test_a_session_leads_back_to_its_user(node, keys, vault):
+    answer = make_client(node, keys, "sts").get_federation_token(Name="bob", Policy=policy(allow("s3:*", "*")))
+    session = answer["Credentials"]
+    has(audited(node, answer, "IAM action carried out"), user="ann", access_key=keys[0], session_key=session["AccessKeyId"], result="done")
+    has(record(node, answer), interface="sts", operation="GetFederationToken", user="ann", audit=True)
+    url = session_client(node, session).generate_presigned_url("get_object", {"Bucket": vault, "Key": "k"})
+    has(record(node, requests.get(url, timeout=60)), user="federated-user/bob", access_key=session["AccessKeyId"], error="NoSuchKey")
+    refusal = error_of(lambda: make_client(node, keys, "iam").create_user(UserName="eve"))[2]
+    has(audited(node, refusal, "IAM action failed"), target="UserName=eve", result="AccessDenied")
+    for secret in (keys[1], session["SecretAccessKey"], session["SessionToken"][:40], url.split("X-Amz-Signature=")[1][:64]):
+        assert secret not in str(node.lines)
+
+
+@pytest.mark.parametrize("size", [5, 100_000, 2 << 20])
+def test_transfers_have_their_bytes(node, vault, size):
+    put, get, part, head, copy = (
+        raw(node, "PUT", f"/{vault}/k", body=bytes(size)), raw(node, "GET", f"/{vault}/k"), raw(node, "GET", f"/{vault}/k", {"Range": "bytes=1-3"}),
+        raw(node, "HEAD", f"/{vault}/k"), raw(node, "PUT", f"/{vault}/c", {"x-amz-copy-source": f"/{vault}/k"}))
+    same = {"bucket": vault, "key": "k", "version": put.headers["x-amz-version-id"], "address": "127.0.0.1", "broken_off": None}
+    has(record(node, put), operation="PutObject", bytes_in=size, bytes_out=0, **same)
+    has(record(node, get), operation="GetObject", bytes_in=0, bytes_out=size, **same)
+    has(record(node, part), status=206, bytes_out=3, **same)
+    has(record(node, head), bytes_out=0, **same)
+    has(record(node, copy), operation="CopyObject", key="c", source=f"{vault}/k")
+
+
+def test_transfers_that_break_off(node, vault):
+    for size in (1000, 8 << 20):
+        target = f"/{vault}/{size}"
+        with connect(node) as connection:
+            headers = signed_headers(node, "PUT", target, {"Content-Length": str(size)}, payload_hash="UNSIGNED-PAYLOAD")
+            connection.sendall(head_bytes("PUT", target, headers) + bytes(300))
+        found = record(node, bucket=vault, key=str(size))
+        has(found, operation="PutObject", bytes_in=300, broken_off=True)
+        assert found["status"] >= 400
+    target, size = f"/{vault}/large", 32 << 20
+    assert raw(node, "PUT", target, body=bytes(size), payload_hash="UNSIGNED-PAYLOAD").status == 200
+    with connect(node) as connection, connection.makefile("rb") as reader:
+        connection.sendall(head_bytes("GET", target, signed_headers(node, "GET", target)))
+        reader.read(110_000)
+    found = record(node, bucket=vault, operation="GetObject")
+    has(found, status=200, broken_off=True)
+    assert 100_000 < found["bytes_out"] < size
+
+
+def test_only_a_verified_caller_has_a_name(node, vault):
+    target, (key, secret) = f"/{vault}/k", USERS["alice"]
+    for answer, fields in [
+        (raw(node, "GET", target, sign=False), {"error": "AccessDenied"}),
+        (raw(node, "GET", target, user="alice", secret_key="wrong"), {"error": "SignatureDoesNotMatch", "access_key": key}),
+        (raw(node, "GET", target, access_key=secret, secret_key=key), {"error": "InvalidAccessKeyId"}),
+        (raw(node, "GET", target, user="alice"), {"error": "AccessDenied", "user": "alice", "access_key": key}),
+        (raw(node, "GET", target, {"x-rustfs-read-consistency": "x"}, user="alice"), {"status": 400, "user": "alice", "access_key": key}),
+    ]:
+        has(record(node, answer), **{"operation": "GetObject", "bucket": vault, "key": "k", "user": None, "access_key": None, **fields})
+
+
+def test_forms(node, ann, keys, vault):
+    form = ann.generate_presigned_post(vault, "posted", {"acl": "public-read"}, [{"acl": "public-read"}])
+    stored, refused = (requests.post(form["url"], {**form["fields"], "key": key}, files={"file": b"text"}, timeout=60) for key in ("posted", "other"))
+    has(audited(node, stored), action="PostObject", access_key=keys[0], key="posted", acl="public-read")
+    has(record(node, stored), operation="PostObject", user="ann", key="posted", status=204, bytes_in=len(stored.request.body))
+    has(record(node, refused), user="ann", key="other", status=403)
+
+
+def test_requests_that_reach_no_operation(node, vault):
+    with connect(node) as connection:
+        connection.sendall(b"not HTTP\r\n\r\n")
+        request_id = connection.recv(4096).split(b"x-amz-request-id: ")[1][:16].decode()
+    raw(node, "PUT", f"/{vault}/k", {"Expect": "miracles"}, sign=False)
+    raw(node, "GET", "/minio/health/live", sign=False)
+    has(record(node, raw(node, "OPTIONS", f"/{vault}/k", {"Origin": "http://page.test"}, sign=False)), operation="Preflight", bucket=vault, status=403)
+    has(record(node, raw(node, "GET", "/%zz", sign=False)), operation="Unknown", error="InvalidURI")
+    has(record(node, request_id=request_id), operation="Unknown", status=400, address="127.0.0.1")
+    has(record(node, status=417), operation="PutObject", bucket=vault)
+    has(record(node, operation="HealthProbe"), status=200, bucket=None)
+
+
+def test_pipelined_requests_have_a_record_each(node, vault):
+    heads = [(f"/{vault}/{size}", {"Content-Length": str(size)}, bytes(size)) for size in range(5)]
+    with connect(node) as connection:
+        connection.sendall(b"".join(head_bytes("PUT", each[0], signed_headers(node, "PUT", *each)) + each[2] for each in heads))
+        for size in range(5):
+            has(record(node, bucket=vault, key=str(size)), status=200, bytes_in=size)
+
+
+@pytest.mark.long
+def test_an_unknown_outcome_is_audited_even_if_the_client_has_left(own_cluster):
+    cluster = own_cluster(raft={"election_timeout_ms": 4000}, replication={"request_timeout_ms": 3000})
+    cluster.start()
+    leader = cluster.wait_for_leader()
+    leader.address = ("127.0.0.1", leader.s3_port)
+    s3 = make_client(leader)
+    s3.create_bucket(Bucket="vault")
+    s3.put_object(Bucket="vault", Key="k")
+    for follower in set(cluster.nodes) - {leader}:
+        follower.process.send_signal(signal.SIGSTOP)
+    with connect(leader) as connection:
+        connection.sendall(head_bytes("DELETE", "/vault/k", signed_headers(leader, "DELETE", "/vault/k", BYPASS)))
+    assert error_of(lambda: s3.delete_objects(Bucket="vault", Delete={"Objects": [{"Key": "batched"}]}))[0] >= 500
+    for field in ("key=k ", "objects=batched "):
+        wait_for(lambda field=field: any("may have happened" in line and field in line for line in leader.log().splitlines()), what=leader.log())
