@@ -1,4 +1,5 @@
 import AccessPolicy
+import Addresses
 import AdminAPI
 import Authorization
 import Crypto
