@@ -15,7 +15,8 @@ struct TraceFilter: Sendable {
 
     func matches(_ record: RequestRecord) -> Bool {
         let hasFailed = record.status >= 400 || record.error != nil || record.isBrokenOff
-        if record.interface == .admin, record.operation == TransferRoute.trace.action, record.status < 400 { return false }
+        let isRefused = record.status == 401 || record.status == 403
+        if record.interface == .admin, record.operation == TransferRoute.trace.action, !isRefused { return false }
         if poll.errors == true, !hasFailed { return false }
         if let least = poll.minDurationMs, record.durationNanoseconds / 1_000_000 < least { return false }
         if let interfaces = poll.interfaces, !interfaces.contains(record.interface.rawValue) { return false }

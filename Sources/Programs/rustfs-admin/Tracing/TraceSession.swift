@@ -59,28 +59,34 @@ struct TraceSession {
     }
 
     private mutating func follow(until end: ContinuousClock.Instant?) async -> AdminFailure? {
-        // A task group would wait for a poll that hangs, and the operator with it.
+        // A task group would wait for the retry of a node that hangs, and the operator with it.
         let (rounds, results) = AsyncStream<Round>.makeStream()
-        var tasks: [Bool: Task<Void, Never>] = [:]
-        defer { for task in tasks.values { task.cancel() } }
-        tasks[false] = start(isRetry: false, results)
+        var regular: Task<Round?, Never>? = start(isRetry: false, results)
+        var retry: Task<Round?, Never>?
+        var failure: AdminFailure?
         for await round in rounds {
-            tasks[round.isRetry] = nil
-            if let failure = handle(round) { return failure }
-            if output.isClosed || end.map({ $0 <= .now }) == true { break }
-            if tasks[false] == nil { tasks[false] = start(isRetry: false, results) }
-            if tasks[true] == nil, absent != nil { tasks[true] = start(isRetry: true, results) }
+            if round.isRetry { retry = nil } else { regular = nil }
+            failure = handle(round)
+            if failure != nil || output.isClosed || end.map({ $0 <= .now }) == true { break }
+            if regular == nil { regular = start(isRetry: false, results) }
+            if retry == nil, absent != nil { retry = start(isRetry: true, results) }
         }
-        return nil
+        retry?.cancel()
+        regular?.cancel()
+        // A poll that is under way has lines, and would start the trace again if it arrived after the last one.
+        if isConnected, let round = await regular?.value { _ = handle(round) }
+        return failure
     }
 
-    private func start(isRetry: Bool, _ results: AsyncStream<Round>.Continuation) -> Task<Void, Never> {
+    private func start(isRetry: Bool, _ results: AsyncStream<Round>.Continuation) -> Task<Round?, Never> {
         var next = poll
         if isRetry { next.nodes = absent } else { next.skip = absent }
         let pause: Duration = isRetry || !isConnected ? Self.retryPause : hasMore ? .zero : Self.pause
-        return Task { [next, client] in
-            guard (try? await Task.sleep(for: pause)) != nil else { return }
-            results.yield(await Self.ask(next, client, isRetry: isRetry))
+        return Task { [next, client] () async -> Round? in
+            guard (try? await Task.sleep(for: pause)) != nil else { return nil }
+            let round = await Task { await Self.ask(next, client, isRetry: isRetry) }.value
+            results.yield(round)
+            return round
         }
     }
 
