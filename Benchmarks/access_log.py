@@ -1,5 +1,8 @@
 """What the access log costs small GETs and PUTs. A server that writes it to a file takes turns with one that has it off."""
 
+# The modules that this one imports have no annotations.
+# mypy: allow-untyped-calls
+
 import argparse
 import contextlib
 import os
@@ -50,9 +53,7 @@ def main() -> None:
         on, off = start("on", str(log)), start("off", "off")
         request_count = KEYS + sum(measure(on, off, kind, options, figures) for kind in ("get", "put"))
         # A log that drops lines would look cheap. Stopping the server flushes it.
-        for process in on.cluster.processes:
-            process.terminate()
-            process.wait()
+        on.cluster.end(0)
         with log.open("rb") as lines:
             figures.add("requests without a line", max(0, request_count - sum(1 for _ in lines)), "", 1)
     sys.exit(0 if figures.report() else 1)
