@@ -18,3 +18,16 @@ tests:
                 The target is failing or too slow. `rustfs-admin worker list` on that node shows the cause.
                 See docs/operations/audit.md#when-the-target-falls-behind
       - {eval_time: 75m, alertname: MetadataAccessLogIncomplete}
+  - name: The log drops lines
+    interval: 5m
+    input_series:
+      - {series: 'rustfs_metadata_log_dropped_lines_total{job="rustfs-metadata", instance="a"}', values: '0 0 7x14'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MetadataLogIncomplete}
+      - eval_time: 15m
+        alertname: MetadataLogIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, job: rustfs-metadata, instance: a}
+            exp_annotations:
+              summary: Node a has dropped lines of its log, which may include audit lines
+              description: The reader of its standard error is stuck or gone, or the disk is full. See docs/operations/monitor.md#the-log

@@ -630,6 +630,15 @@ groups:
           summary: "Node {{ $labels.instance }} cannot load its new {{ $labels.certificate }} certificate"
           description: Fix the files before the node restarts. See docs/operations/certificates.md#refused-files
 
+      - alert: MetadataLogIncomplete
+        expr: increase(rustfs_metadata_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} has dropped lines of its log, which may include audit lines"
+          description: >-
+            The reader of its standard error is stuck or gone, or the disk is full. See docs/operations/monitor.md#the-log
+
       - alert: MetadataAccessLogIncomplete
         expr: increase(rustfs_metadata_access_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
         labels:

@@ -9,7 +9,7 @@ package struct LineLogHandler: LogHandler {
 
     private let label: String
     private let format: LogLineFormat
-    private let writer: LineWriter
+    private let write: @Sendable ([UInt8]) -> Void
     /// Milliseconds since 1970.
     private let now: @Sendable () -> Int64
 
@@ -17,10 +17,17 @@ package struct LineLogHandler: LogHandler {
         label: String, level: Logger.Level, format: LogLineFormat, writer: LineWriter,
         now: @escaping @Sendable () -> Int64 = LineLogHandler.wallClock
     ) {
+        self.init(label: label, level: level, format: format, write: { writer.write(line: $0) }, now: now)
+    }
+
+    package init(
+        label: String, level: Logger.Level, format: LogLineFormat, write: @escaping @Sendable ([UInt8]) -> Void,
+        now: @escaping @Sendable () -> Int64 = LineLogHandler.wallClock
+    ) {
         self.label = label
         self.logLevel = level
         self.format = format
-        self.writer = writer
+        self.write = write
         self.now = now
     }
 
@@ -40,7 +47,7 @@ package struct LineLogHandler: LogHandler {
         if let provided = metadataProvider?.get() { all.merge(provided) { $1 } }
         if let own = event.metadata { all.merge(own) { $1 } }
         if !all.isEmpty { line.add("metadata", fields: all.sorted { $0.key < $1.key }.map { ($0.key, $0.value.description) }) }
-        writer.write(line: line.finish())
+        write(line.finish())
     }
 
     package static func wallClock() -> Int64 {

@@ -18,7 +18,9 @@ package final class LineWriter: Sendable {
     package func write(_ text: String) { write(line: Array("\(text)\n".utf8)) }
 
     /// - Parameter line: with its line feed.
-    package func write(line: [UInt8]) {
+    /// - Returns: whether all of it was written.
+    @discardableResult
+    package func write(line: [UInt8]) -> Bool {
         descriptor.withLock { descriptor in
             var rest = line[...]
             while !rest.isEmpty {
@@ -27,9 +29,10 @@ package final class LineWriter: Sendable {
                 if count > 0 {
                     rest = rest.dropFirst(count)
                 } else if count == 0 || errno != EINTR {
-                    return
+                    return false
                 }
             }
+            return true
         }
     }
 }

@@ -40,6 +40,7 @@ struct SelfRestart: Sendable {
         unsafe pthread_sigmask(SIG_SETMASK, &mask, nil)
         signal(SIGHUP, SIG_IGN)
 
+        LogBacklog.standardError.flush()
         var environment = ProcessInfo.processInfo.environment
         environment[Self.variable] = "\(count + 1),\(currentStreak + 1)"
         // The copies are never freed: the process is replaced, or ends.

@@ -84,6 +84,7 @@ struct Serve: AsyncParsableCommand {
         signal(SIGHUP, SIG_IGN)
         let trail = AuditTrail()
         let logger = bootstrapLogging(loaded.configuration.log, trail)
+        defer { LogBacklog.standardError.flush() }
         let metrics = bootstrapMetrics(restartCount: restart.count)
         let requests = RequestHub(slowThreshold: loaded.configuration.log.slowRequestThreshold)
         SlowRequestLog.start(for: requests, metrics: metrics, logger: logger)
@@ -95,7 +96,8 @@ struct Serve: AsyncParsableCommand {
             ).run()
         } catch {
             logger.critical("The server is exiting with an error", metadata: ["error": "\(error)"])
-            LineWriter.standardError.write("rustfs-metadata: \((error as? MetadataError)?.message ?? "\(error)")")
+            let reason = (error as? MetadataError)?.message ?? "\(error)"
+            LogBacklog.standardError.write(line: Array("rustfs-metadata: \(reason)\n".utf8))
             throw ExitCode.cannotRun
         }
     }
@@ -148,9 +150,9 @@ extension Serve {
     private func bootstrapLogging(_ log: ServerConfiguration.Log, _ trail: AuditTrail) -> Logger {
         let level = Logger.Level(rawValue: log.level.rawValue) ?? .info
         let format: LogLineFormat = log.format == .json ? .json : .logfmt
-        let writer = LineWriter()
         LoggingSystem.bootstrap { label in
-            trail.handler(with: LineLogHandler(label: label, level: level, format: format, writer: writer))
+            trail.handler(
+                with: LineLogHandler(label: label, level: level, format: format, write: LogBacklog.standardError.write))
         }
         return Logger(label: "rustfs-metadata")
     }
@@ -167,6 +169,8 @@ extension Serve {
                     "self_restarts",
                     "Number of times that the process restarted itself, for example after running out of space.",
                     restartCount),
+                .counter(
+                    "log_dropped_lines", "Lines that standard error has not taken.", LogBacklog.standardError.droppedCount),
             ]
         }
         return metrics
