@@ -1,4 +1,4 @@
-import FileAccess
+import RustFSMetadata
 import Foundation
 import Logging
 import Telemetry
