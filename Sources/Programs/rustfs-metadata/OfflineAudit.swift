@@ -1,6 +1,6 @@
-import RustFSMetadata
 import Foundation
 import Logging
+import RustFSMetadata
 import Telemetry
 
 /// The audit line of a command that works on a data directory. No server runs, so the line goes to standard error.
