@@ -105,7 +105,7 @@ def test_text_is_escaped_and_the_trace_is_audited_but_not_shown(node, trace):
 
 @pytest.mark.parametrize(("option", "words"), [
     ("--node=7", "Node 7 is not a member"), ("--status=40", "not a status"), ("--interface=ftp", "not an interface"),
-    ("--bucket=", "is empty"), ("--operation=Get*", "wildcards"),
+    ("--bucket=s3://", "is empty"), ("--operation=Get*", "wildcards"),
 ])
 def test_a_filter_that_cannot_match_is_refused(node, option, words):
     run = rustfs_admin("trace", option, node=node, environment=WITH_TOKEN)
