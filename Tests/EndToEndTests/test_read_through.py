@@ -5,6 +5,7 @@ import concurrent.futures
 import hashlib
 import re
 import threading
+import time
 import types
 
 import pytest
@@ -302,3 +303,12 @@ def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, 
         assert newest["Body"].read() == body
         clients[0].delete_object(Bucket="three", Key="k", VersionId=newest["VersionId"])
     assert error_of(lambda: read(clients[1], "three", "k"))[1] == "NoSuchKey"
+
+
+def test_a_slow_source_is_named_as_the_cause(source, switch, own_server):
+    own_server.environment["RUSTFS_LOG_SLOW_REQUEST_THRESHOLD"] = "100ms"
+    s3 = switch("sluggish", [("old", b"old")])
+    source.fault = lambda *_: time.sleep(0.15)
+    for reply in s3.get_object(Bucket="sluggish", Key="old"), s3.put_object(Bucket="sluggish", Key="new", IfNoneMatch="*"):
+        line = rf"outside_store_ms=\d\d\d.* request-id={reply['ResponseMetadata']['RequestId']}"
+        wait_for(lambda line=line: re.search(line, own_server.log_tail()), what=line)

@@ -210,6 +210,7 @@ def test_a_leader_waits_for_frozen_followers(cluster):
     explain(node, lambda seconds: during(alone(node), seconds, *calls), *expected)
 
 
+@pytest.mark.long
 def test_a_large_body_waits_for_frozen_peers(cluster):
     node = cluster.nodes[0]
 
@@ -231,3 +232,10 @@ def test_requests_that_time_out_at_a_follower(cluster):
 
     lines = explain(node, time_out, "s3 PutObject quorum", "s3 ListObjects quorum", "grpc GetObject quorum")
     assert all(int(line["status"]) >= 499 and line["code"] for line in lines), lines
+
+
+def test_a_replica_tells_applying_from_the_quorum(own_cluster):
+    (node,) = own_cluster(1, extra="log: {slow_request_threshold: 1ms}\n").start().nodes
+    assert put(node, "/near", b"").status == 200
+    Store(node.grpc_address).Commit(operations=[{"put": {"object": {"bucket": "near", "key": str(key)}, "data": b""}} for key in range(1000)])
+    wait_until(lambda: any(line["operation"] == "Commit" and "applying_ms" in line for line in slow_lines(node)), 30, node.log)

@@ -23,6 +23,8 @@ package protocol ObjectEngine: Sendable {
 
     /// Says how a wait for `write` or `awaitRead` was spent, if it ends now. Read it in their `completion`. It takes no lock.
     var answer: EngineAnswer { get }
+    /// Whether a write to the bucket may first wait for another server. Only a caller in a task learns how long that took.
+    func readsThrough(_ bucket: String) -> Bool
 
     // MARK: Buckets
 
@@ -119,6 +121,8 @@ package protocol ObjectEngine: Sendable {
 extension ObjectEngine {
     /// An engine without peers waits for no quorum.
     package var answer: EngineAnswer { EngineAnswer(at: NIODeadline.now().uptimeNanoseconds, applyingSince: 0) }
+
+    package func readsThrough(_ bucket: String) -> Bool { false }
 
     /// Charges the current request with the quorum and with applying. End the wait in the engine's `completion`.
     func enterWait() -> Phase.Wait? { PhaseClock.current?.enter(.quorum) { self.answer } }

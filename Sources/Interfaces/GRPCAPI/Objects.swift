@@ -28,7 +28,7 @@ extension MetadataService {
                     return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
                 },
                 atHand: { request throws(S3Error) in
-                    guard message.data.count < byteCountMaxAtOnce else { return .later }
+                    guard message.data.count < byteCountMaxAtOnce, !engine.readsThrough(request.bucket) else { return .later }
                     let (content, description) = (try PutContent(message), try description(of: message.object, request))
                     guard case nil = description.protection else { return .later }
                     let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: nil)

@@ -185,7 +185,7 @@ extension GRPCConnection {
         call.isStreamOpen = false
         call.outcome.sentByteCount -= call.unsentByteCount
         call.outcome.isBrokenOff = call.phase != .ended || call.unsentByteCount > 0
-        if let answered = call.outcome.answered { call.context.notes.waited(.sending, since: answered) }
+        if let answered = call.outcome.answered, !call.isHandlerAtWork { call.context.notes.waited(.sending, since: answered) }
         unsentByteCount -= call.unsentByteCount
         call.unsentByteCount = 0
         if call.phase != .ended {

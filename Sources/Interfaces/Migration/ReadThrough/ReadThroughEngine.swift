@@ -66,6 +66,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
         }
     }
 
+    package func readsThrough(_ bucket: String) -> Bool { buckets.contains(bucket) }
+
     func isReadThrough(_ bucket: BucketReference) throws(EngineError) -> Bool {
         try refuseNotes(bucket.name)
         return buckets.contains(bucket.name)

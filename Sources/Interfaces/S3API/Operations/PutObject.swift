@@ -1,4 +1,5 @@
 import Authorization
+import Engines
 import HTTP1Server
 import MetadataState
 import NIOCore
@@ -9,7 +10,9 @@ extension S3Operations {
     /// PutObject.
     func putObject(_ request: S3Request) throws(S3Error) -> S3Answer {
         let put = try description(of: request)
-        if case .collected(let bytes, let digests) = request.body, bytes.readableBytes <= VersionBody.inlineByteCountMax {
+        if case .collected(let bytes, let digests) = request.body, bytes.readableBytes <= VersionBody.inlineByteCountMax,
+            !engine.readsThrough(request.facts.bucket)
+        {
             guard let wanted = put.protection?.encryption else {
                 return .put(put.request(.inline(bytes), digests, cipher: nil))
             }
