@@ -65,6 +65,19 @@ struct RequestRecordTests {
         #expect(try fields(record)["address"] as? String == shown)
     }
 
+    @Test("A character is escaped wherever it stands in a longer text", arguments: 0..<19)
+    func position(index: Int) {
+        for (character, escaped) in [
+            ("\"", #"\""#), ("\\", #"\\"#), ("\0", #"\u0000"#), ("\u{1F}", #"\u001f"#), ("\u{7F}", #"\u007f"#),
+            ("\u{85}", #"\u0085"#),
+        ] {
+            let (before, after) = (String(repeating: " ", count: index), String(repeating: "~", count: 18 - index))
+            var record = plain
+            record.key = before + character + after
+            #expect(String(decoding: record.line(), as: UTF8.self).contains("\"\(before)\(escaped)\(after)\""))
+        }
+    }
+
     @Test("The hub wants fast requests only while somebody observes them")
     func hub() {
         #expect(!RequestHub().wants(nanoseconds: 1 << 60))

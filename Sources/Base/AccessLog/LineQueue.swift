@@ -35,7 +35,9 @@ package struct LineQueue: Sendable {
         figures.waitingCount += 1
         let last = batches.count - 1
         guard last >= 0, !batches[last].isSealed, batches[last].bytes.count + line.count <= Self.batchByteCountMax else {
-            return batches.append(Batch(bytes: line[...]))
+            var bytes = line[...]
+            bytes.reserveCapacity(Self.batchByteCountMax)
+            return batches.append(Batch(bytes: bytes))
         }
         batches[last].bytes += line
         batches[last].lineCount += 1
