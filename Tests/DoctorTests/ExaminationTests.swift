@@ -59,6 +59,7 @@ struct ExaminationTests {
         try expect("failure keys [1, 3]") { $0[1].keyring = [.init(source: "keyring", name: "k", version: "#1")] }
         try expect("") { $0[1].status.recentRequests = .init(total: 1000, failed: 10) }
         try expect("warning health [2]") { $0[1].status.recentRequests = .init(total: 1000, failed: 11) }
+        try expect("warning health [1, 2, 3]") { reports in for index in 0..<3 { reports[index].status.programVersion = "1" } }
         try expect("warning health [3]") { $0.removeLast() }
         try expect("warning settings []") { $0[0].settings = ["stores[far].name": "far", "stores[far].bucket": "b"] }
         try expect("") { $0[0].settings = ["storage.of_a_later_release": "1"] }

@@ -447,9 +447,15 @@ def test_the_first_endpoint_that_answers_is_asked(shared):
 
 def test_output(shared):
     node, environment = shared.node(1), {"RUSTFS_ADMIN_TOKEN": TOKEN}
-    status = node.status()
-    run = rustfs_admin("metadata", "status", "--output", "json", node=node)
-    assert set(run.document) == set(status) and run.document["cluster_id"] == status["cluster_id"]
+    shown = []
+
+    def shows_the_same():
+        # Either answer lacks some fields if the node takes more than 250 ms to read its state.
+        documents = (node.status(timeout=30), rustfs_admin("metadata", "status", "--output", "json", node=node).document)
+        shown[:] = [(set(each), each["cluster_id"]) for each in documents]
+        return "lifecycle" in documents[0] and shown[0] == shown[1]
+
+    wait_until(shows_the_same, 60, lambda: shown)
     run = rustfs_admin("metadata", "status", node=node)
     head = next(line for line in run.out.splitlines() if "ADDRESS" in line)
     rows = [line for line in run.out.splitlines() if f"127.0.0.1:{node.peer_port}"[:10] in line]

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -14,6 +15,7 @@ from support.admin import ask, check, rustfs_admin
 from support.certificates import AUTHORITY, LOOPBACK, Certificate, Mount, relink
 from support.cluster import free_ports, wait_until
 from support.console import Console, chromium
+from support.outside import stores_section
 from support.server import write_configuration
 
 KEYS = ("operator", "a-secret-key-that-is-not-public")
@@ -109,7 +111,12 @@ def test_every_port_follows_its_files_without_a_signal(node):
 
 def test_unusable_files_are_reported_and_change_nothing(node):
     new, past, future = (node.issuer.issue(days=days) for days in ((-1, 90), (-9, -1), (1, 90)))
+    client = node.issuer.issue(extensions=f"{LOOPBACK}\nextendedKeyUsage=clientAuth")
+    orphan = node.root.issue("ended", (-9, -1), AUTHORITY).issue()
     for chain, key, reason in (
+        (client.chain, client.key, "does not allow server use"),
+        (orphan.chain, orphan.key, "intermediate certificate that expired"),
+        (orphan.pem + node.issuer.pem, orphan.key, "intermediate certificate of the old one"),
         (new.chain, node.first.key, "does not match the certificate"),
         (new.chain[:-100], new.key, "damaged or truncated"),
         (new.pem, new.key, "lacks the intermediate certificate"),
@@ -141,6 +148,63 @@ def test_unusable_files_are_reported_and_change_nothing(node):
     assert node.serials() == [new.serial] * 4 and node.metric("reload_failing", "s3") == 0
 
 
+def test_a_doubtful_renewal_waits_for_a_signal(node):
+    def naming(host):
+        return node.issuer.issue(extensions=f"{LOOPBACK},DNS:{host}\nextendedKeyUsage=clientAuth,serverAuth")
+
+    own, stranger, wildcard = naming("S3.one.example"), naming("s3.two.example"), naming("*.one.example")
+    bare = node.root.issue("next", extensions=AUTHORITY).issue()
+    bare.chain = bare.pem
+    node.s3.swap(own)
+    node.hang_up()
+    node.s3.swap(stranger)
+    node.admin.swap(bare, node.root)
+    for name, reason in (("s3", "for other hosts"), ("admin", "no intermediate")):
+        wait_until(lambda name=name, reason=reason: reason in node.loaded()[name].get("reload_error", ""), 30, node.server.log_tail)
+    assert node.serials() == [own.serial] * 2 + [node.first.serial] * 2
+
+    node.admin.swap(own, node.root)
+    node.s3.swap(wildcard)
+    wait_until(lambda: node.serials() == [wildcard.serial] * 2 + [own.serial] * 2, 30, node.server.log_tail)
+    assert "no longer names" not in node.server.log_tail()
+    node.s3.swap(stranger)
+    node.server.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: "*.one.example" in node.server.log_tail(), 30, node.server.log_tail)
+    assert node.serials()[0] == stranger.serial
+
+
+def test_the_authorities_of_other_services_are_followed(own_server, make_outside, tmp_path):
+    old, new = Certificate(tmp_path, "private", days=(-300, 3)), Certificate(tmp_path, "private")
+    first, second = old.issue(), new.issue()
+    mount, far = Mount(tmp_path / "tls", first, old, new), make_outside(tls=(first.file, first.key_file))
+    service = f"url: '{far.url}', ca_file: {mount.authority}"
+    write_configuration(own_server.configuration, stores_section(far.settings(ca_file=mount.authority)) + f"""
+notifications: {{webhooks: [{{name: hook, {service}}}]}}
+encryption: {{default_key: main, vault: {{token_file: {tmp_path}/no-token, {service}}}}}
+read_through: {{access_key: reader, secret_key: {KEYS[1]}, buckets: [source], {service}}}
+""")
+    own_server.start()
+
+    def run(*command):
+        return rustfs_admin(*command, "--endpoint", own_server.admin_url)
+
+    def expiries():
+        return dict(re.findall(r'expiry_timestamp_seconds{certificate="(.*)"} (\d+)', own_server.admin("/metrics")[1]))
+
+    names = ("store_ca/far", "webhook_ca/hook", "vault_ca", "read_through_ca")
+    assert expiries() == dict.fromkeys(names, str(old.end))
+    assert "stores[far].ca_file expires at" in run("doctor").out
+    assert run("store", "check", "far").code == 0
+    # Even the open connections must go with their authority.
+    mount.swap(first, new)
+    wait_until(lambda: "certificate" in str(run("store", "check", "far")), 60, own_server.log_tail)
+    wait_until(lambda: expiries() == dict.fromkeys(names, str(new.end)), 30, expiries)
+    far.proxy.socket.context.load_cert_chain(second.file, second.key_file)
+    mount.authority.write_text(old.pem[:-100])
+    wait_until(lambda: "stores[far].ca_file contains a certificate that is damaged" in run("doctor").out, 30, own_server.log_tail)
+    wait_until(lambda: run("store", "check", "far").code == 0, 60, own_server.log_tail)
+
+
 def test_a_removed_authority_admits_nobody_even_with_a_session_ticket(node, tmp_path):
     other = Certificate(tmp_path, "other")
     context = node.root.client(node.root.issue("operator"))
@@ -167,7 +231,7 @@ def test_a_removed_authority_admits_nobody_even_with_a_session_ticket(node, tmp_
 
 def test_operators_see_when_the_loaded_certificates_expire(node, tmp_path):
     ending = node.root.issue("ending", (-300, 5), AUTHORITY)
-    retired, renewed = Certificate(tmp_path, "retired", days=(-300, -1)), Certificate(tmp_path, "root", days=(-300, 2))
+    retired, renewed = Certificate(tmp_path, "retired", days=(-300, -1)), Certificate(tmp_path, "root", days=(-300, 2), key_of=node.root)
     node.s3.swap(ending.issue())
     node.admin.swap(node.first, retired, renewed, node.root)
     node.hang_up()
@@ -192,7 +256,8 @@ def test_operators_see_when_the_loaded_certificates_expire(node, tmp_path):
 
 
 def test_a_running_cluster_changes_its_authority(own_cluster, tmp_path):
-    old, new = Certificate(tmp_path, "old"), Certificate(tmp_path, "new", days=(-1, 700))
+    # cert-manager gives a renewed authority a new key and the same name.
+    old, new = Certificate(tmp_path, "peers"), Certificate(tmp_path, "peers", days=(-1, 700))
     first, second = old.issue(), new.issue("intermediate", extensions=AUTHORITY).issue()
     mount = Mount(tmp_path / "tls", first, old)
     cluster = own_cluster(security={"tls": mount.section("ca_file")}).start()

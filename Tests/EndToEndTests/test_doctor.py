@@ -1,15 +1,19 @@
 """`rustfs-admin doctor` finds what is wrong on any node, and a full cluster says that it is full."""
 
+import contextlib
 import json
+import os
 import re
 import shutil
 import signal
+import subprocess
 
 import pytest
 import requests
 from support.admin import ask, rustfs_admin
 from support.cluster import ROOT, wait_until
 from support.console import Console, chromium
+from support.disk import SmallDisk
 from support.keyring import encryption_section
 
 CALM = {"election_timeout_ms": 3000}
@@ -100,6 +104,23 @@ bootstrap: {{users: [{{name: judy, access_key: JUDYJUDYJUDYJUDY, secret_key: {SE
     again = doctor("--bundle", path)
     assert (again.code, "File exists" in again.err, path.read_text()) == (66, True, text)
     assert doctor("--bundle", "-").document["reports"][0]["settings"] == settings
+
+
+def test_a_disk_without_inodes_is_full(own_cluster, tmp_path):
+    try:
+        disk = SmallDisk(tmp_path / "disk", size="2g,nr_inodes=3000")
+    except (OSError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"a small file system cannot be mounted: {error}")
+    with contextlib.closing(disk):
+        cluster = own_cluster(1, data_directories={1: disk.path / "data"})
+        (node,) = cluster.nodes
+        cluster.write_configuration(node, engine="local")
+        cluster.start()
+        assert node.status()["disks"][0]["state"] == "ok"
+        for left, severity in ((200, "warning"), (50, "failure")):
+            for number in range(os.statvfs(disk.path).f_favail - left):
+                (disk.path / f"{left}-{number}").touch()
+            wait_for(node, severity, "space", [1], "inodes left")
 
 
 def test_a_full_cluster_is_not_healthy_but_serves_reads_and_deletions(own_cluster, tmp_path):

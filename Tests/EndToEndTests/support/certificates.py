@@ -30,7 +30,7 @@ commonName=supplied
 class Certificate:
     """By default, a root authority. `days` are the start and the end of its validity, counted from now."""
 
-    def __init__(self, parent, name, issuer=None, days=(-1, 365), extensions=AUTHORITY):
+    def __init__(self, parent, name, issuer=None, days=(-1, 365), extensions=AUTHORITY, key_of=None):
         self.directory = pathlib.Path(tempfile.mkdtemp(dir=parent))
         self.file, self.key_file = self.directory / "cert.pem", self.directory / "key.pem"
         self.serial = "7" + secrets.token_hex(8)[1:]
@@ -39,9 +39,9 @@ class Certificate:
             (self.directory / file).write_text(text and text + "\n")
         dates = [time.strftime("%y%m%d%H%M%SZ", time.gmtime(each)) for each in (start, self.end)]
         signer = ["-cert", issuer.file, "-keyfile", issuer.key_file] if issuer else ["-selfsign", "-keyfile", self.key_file]
+        key = ["-key", key_of.key_file] if key_of else ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
         for command in (
-            ["req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-             "-keyout", self.key_file, "-out", "request"],
+            ["req", "-new", *key, "-nodes", "-subj", f"/CN={name}", "-keyout", self.key_file, "-out", "request"],
             ["ca", "-batch", "-notext", "-config", "signing", *signer, "-in", "request", "-startdate", dates[0],
              "-enddate", dates[1], "-out", self.file],
         ):
