@@ -202,6 +202,17 @@ def test_pipelined_requests_have_a_record_each(node, vault):
             has(record(node, bucket=vault, key=str(size)), status=200, bytes_in=size)
 
 
+def test_clients_that_leave_at_once_have_a_record_each(node, vault):
+    for number in range(30):
+        method, target = ("GET", "PUT", "DELETE")[number % 3], f"/{vault}/{number}"
+        # With an origin, the operation begins only after the CORS rules have been read.
+        headers = {"Content-Length": "0", **({"Origin": "http://page.test"} if number % 2 else {})}
+        with connect(node) as connection:
+            connection.sendall(head_bytes(method, target, signed_headers(node, method, target, headers)))
+    for number in range(30):
+        has(record(node, bucket=vault, key=str(number)), access_key=USERS["root"][0])
+
+
 @pytest.mark.long
 def test_an_unknown_outcome_is_audited_even_if_the_client_has_left(own_cluster):
     cluster = own_cluster(raft={"election_timeout_ms": 4000}, replication={"request_timeout_ms": 3000})
