@@ -237,5 +237,11 @@ def test_requests_that_time_out_at_a_follower(cluster):
 def test_a_replica_tells_applying_from_the_quorum(own_cluster):
     (node,) = own_cluster(1, extra="log: {slow_request_threshold: 1ms}\n").start().nodes
     assert put(node, "/near", b"").status == 200
-    Store(node.grpc_address).Commit(operations=[{"put": {"object": {"bucket": "near", "key": str(key)}, "data": b""}} for key in range(1000)])
-    wait_until(lambda: any(line["operation"] == "Commit" and "applying_ms" in line for line in slow_lines(node)), 30, node.log)
+    puts = [{"put": {"object": {"bucket": "near", "key": str(key)}, "data": b""}} for key in range(1000)]
+
+    def is_explained():
+        Store(node.grpc_address).Commit(operations=puts)
+        return any(line["operation"] == "Commit" and "applying_ms" in line for line in slow_lines(node))
+
+    # With this threshold, the readiness probes may have used up the lines for a while.
+    wait_until(is_explained, 60, node.log)
