@@ -122,9 +122,16 @@ def test_a_fifo_without_a_reader_drops_and_counts_reads_but_keeps_an_audited_req
     assert b"DeletePublicAccessBlock" in data
 
 
+def small_socket_pair():
+    """Standard output is a socket under systemd."""
+    reader, writer = socket.socketpair()
+    writer.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 100_000)
+    return reader.detach(), writer.detach()
+
+
 @pytest.mark.parametrize("kind", ["pipe", pytest.param("socket", marks=pytest.mark.long)])
 def test_an_unread_standard_output_blocks_neither_requests_nor_the_log_nor_a_stop(own_server, kind):
-    ours, theirs = os.pipe() if kind == "pipe" else (end.detach() for end in socket.socketpair())
+    ours, theirs = os.pipe() if kind == "pipe" else small_socket_pair()
     server = configure(own_server, "stdout")
     server.process = subprocess.Popen(server.command(), stdout=theirs, stderr=theirs)
     os.close(theirs)

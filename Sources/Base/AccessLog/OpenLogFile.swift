@@ -99,18 +99,26 @@ final class OpenLogFile: Sendable {
         }
     }
 
-    /// Fills only a quarter of a pipe, as `poll` does by itself for a Unix socket. The ordinary log may share the stream, and blocks if
-    /// that is full. Setting O_NONBLOCK on standard output would affect everybody who shares it.
+    /// The ordinary log may share the stream, so most of its buffer stays free. `poll` calls a Unix socket full at a quarter.
+    private var hasUsedItsShare: Bool {
+        var (unread, capacity, size) = (Int32(0), Int32(0), socklen_t(4))
+        if status.kind == S_IFIFO {
+            return unsafe ioctl(descriptor, UInt(FIONREAD), &unread) == 0 && unread > fcntl(descriptor, Self.getPipeSize) / 4
+        }
+        guard status.kind == S_IFSOCK, unsafe getsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &capacity, &size) == 0 else {
+            return false
+        }
+        return unsafe ioctl(descriptor, UInt(TIOCOUTQ), &unread) == 0 && unread > capacity / 8
+    }
+
+    /// Setting O_NONBLOCK on standard output instead would affect everybody who shares it.
     private func waitForRoom() throws(TargetProblem) {
         let start = ContinuousClock.now
         repeat {
             var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
             guard unsafe poll(&request, 1, 100) > 0 else { continue }
-            var unread: Int32 = 0
             // After an event other than POLLOUT, the write reports the error.
-            guard request.revents == Int16(POLLOUT), status.kind == S_IFIFO,
-                unsafe ioctl(descriptor, UInt(FIONREAD), &unread) == 0, unread > fcntl(descriptor, Self.getPipeSize) / 4
-            else { return }
+            guard request.revents == Int16(POLLOUT), hasUsedItsShare else { return }
             usleep(2000)
         } while start.duration(to: .now) < Self.readerPatience
         throw TargetProblem("its reader is not reading")
