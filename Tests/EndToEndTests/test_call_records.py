@@ -32,8 +32,9 @@ class Node(Server):
         (record,) = wait_for(lambda: self.records(**wanted), what=wanted)
         return record
 
-    def logged(self, request_id, field="action"):
-        return [json.loads(line) for _, line in self.lines if request_id in line and f'"{field}":' in line]
+    def logged(self, request_id):
+        lines = [json.loads(line) for _, line in self.lines if request_id in line and '"action":' in line]
+        return [{"message": line["message"], **line["metadata"]} for line in lines]
 
     def audit(self, record):
         assert record["audit"]
@@ -99,7 +100,8 @@ def test_refused_grpc_calls_have_a_user_only_with_the_right_secret(node):
 def test_long_calls_are_slow_only_if_they_are_not_meant_to_last(node):
     def pieces():
         yield messages.UploadObjectRequest(object={"bucket": "calls", "key": "late"})
-        time.sleep(0.5)
+        node.store.GetFeatures()  # After this the server has begun the upload, however slow it is.
+        time.sleep(0.25)
         yield messages.UploadObjectRequest(data=b"late")
 
     watch = node.store.Watch(buckets=["calls"])
