@@ -91,6 +91,7 @@ def test_a_grpc_record_names_the_user_and_the_version(node):
 def test_refused_grpc_calls_have_a_user_only_with_the_right_secret(node):
     wrong = node.call("DeleteBucket", (node.keys[0], "wrong"), bucket="calls")
     check(wrong, status=403, error="SignatureDoesNotMatch", user=None, account=None, access_key=node.keys[0], bucket="calls", audit=None)
+    check(node.call("GetFeatures", ("a-misplaced-secret", node.keys[0])), error="InvalidAccessKeyId", user=None, access_key=None)
     denied = node.call("DeleteBucket", make_user(node, "reader", {"Action": "s3:Get*"}), bucket="calls")
     check(denied, status=403, user="reader")
     check(node.audit(denied), message="gRPC access change failed", user="reader", result="AccessDenied")

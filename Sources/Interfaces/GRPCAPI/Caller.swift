@@ -88,6 +88,8 @@ extension MetadataService {
     func identify(_ record: inout RequestLog.RequestRecord, _ context: GRPCContext) {
         let noted = context.notes.withFacts { $0.caller as? S3Identity }
         guard let identity = noted ?? (record.status == 403 ? nil : try? caller(context).identity) else {
+            // Only this error proves that the key exists. An unknown one may be a misplaced secret.
+            guard record.error == "SignatureDoesNotMatch" else { return }
             record.accessKey = context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey
             return
         }
