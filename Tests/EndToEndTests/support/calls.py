@@ -26,7 +26,7 @@ def _s3() -> dict[str, S3Route]:
 
 
 def _iam() -> dict[str, str]:
-    tables = re.findall(r"let (\w+): \[String: Route\] = \[(.*?)\n    \]", _source("Access/IAM/Route+All.swift"), re.DOTALL)
+    tables = re.findall(r"let (\w+): \[String: Row\] = \[(.*?)\n    \]", _source("Access/IAM/Route+All.swift"), re.DOTALL)
     assert len(tables) >= 4, "the tables of IAM have an unknown form"
     return {name: "sts" if table == "sessions" else "iam" for table, rows in tables for name in re.findall(r'"(\w+)":', rows)}
 
