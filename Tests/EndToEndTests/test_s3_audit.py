@@ -9,7 +9,6 @@ import uuid
 
 import pytest
 import requests
-
 from support.clients import connect, error_of, head_bytes, make_client, make_user, raw, signed_headers
 from support.server import USERS, Server, wait_for, write_configuration
 from test_iam import allow, policy, session_client
@@ -71,7 +70,7 @@ def audited(node, answer, message="S3 access changed"):
 
 
 def lock(s3, bucket, key, mode="GOVERNANCE"):
-    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+    until = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)
     return s3.put_object(Bucket=bucket, Key=key, ObjectLockMode=mode, ObjectLockRetainUntilDate=until)["VersionId"]
 
 
