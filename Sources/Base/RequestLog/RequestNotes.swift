@@ -8,7 +8,13 @@ package final class RequestNotes: Sendable {
         package var bucket, key, version, source: String
 
         package init(bucket: String = "", key: String = "", version: String = "", source: String = "") {
-            (self.bucket, self.key, self.version, self.source) = (bucket, key, version, source)
+            (self.bucket, self.key) = (Self.bounded(bucket), Self.bounded(key))
+            (self.version, self.source) = (Self.bounded(version), Self.bounded(source))
+        }
+
+        /// No valid name is cut. An invalid one can have megabytes, and the notes outlive the message that the budget counts.
+        private static func bounded(_ text: String) -> String {
+            text.utf8.count <= 1280 ? text : String(decoding: text.utf8.prefix(1280), as: UTF8.self)
         }
     }
 
@@ -24,18 +30,27 @@ package final class RequestNotes: Sendable {
     package static let idHeader = "x-amz-request-id"
     private static let counter = Atomic<Int>(.random(in: .min ... .max))
 
-    package let id: String
+    private let number: Int
     package let hub: RequestHub
     package let begin: NIODeadline
     private let facts: Mutex<Facts>
 
     package init(hub: RequestHub, begin: NIODeadline = .now()) {
-        // The hash hides how many requests others have made. A string of 15 digits needs no allocation.
-        let hash = UInt(bitPattern: Self.counter.wrappingAdd(1, ordering: .relaxed).newValue.hashValue)
-        id = String(hash >> 4 | 1 << 59, radix: 16, uppercase: true)
+        number = Self.counter.wrappingAdd(1, ordering: .relaxed).newValue
         self.hub = hub
         self.begin = begin
         facts = Mutex(Facts(timing: RequestTiming(begin: begin)))
+    }
+
+    /// The hash hides how many requests others have made. A string of 15 digits needs no allocation.
+    package var id: String {
+        let hash = UInt(bitPattern: number.hashValue)
+        return String(hash >> 4 | 1 << 59, radix: 16, uppercase: true)
+    }
+
+    /// Whether the request has a record or an audit line, if it ends now.
+    package var isRecorded: Bool {
+        hub.wants(nanoseconds: UInt64(clamping: (NIODeadline.now() - begin).nanoseconds)) || withFacts { $0.isAudited }
     }
 
     package func withFacts<Value: Sendable>(_ body: (inout Facts) -> Value) -> Value { facts.withLock { body(&$0) } }

@@ -1,6 +1,5 @@
 import AccessPolicy
 import Authorization
-import Crypto
 import GRPCServer
 import HTTP1Server
 import Logging
@@ -31,8 +30,7 @@ extension MetadataService {
         }
         let token = context.headers.first(name: "x-amz-security-token")
         let credential = try authority.credentials.credential(accessKey: accessKey, token: token, nowMilliseconds: now)
-        // Digests compare in constant time, whatever the keys have in common.
-        guard SHA256.hash(data: secretKey) == SHA256.hash(data: Array(credential.secretKey.utf8)) else {
+        guard matches(secretKey, secret: credential.secretKey) else {
             throw S3Error("SignatureDoesNotMatch", .forbidden, "The secret key does not match the access key.")
         }
         let identity = S3Identity(credential)
@@ -58,7 +56,7 @@ extension MetadataService {
         do throws(S3Error) { return try caller(context).identity.owner.canonicalID } catch {
             guard error.isColdCaller, let known = authority.iam.secret(ofCaller: error),
                 let sent = context.headers.first(name: "authorization").flatMap(Self.basic),
-                SHA256.hash(data: sent.secretKey) == SHA256.hash(data: Array(known.secretKey.utf8))
+                matches(sent.secretKey, secret: known.secretKey)
             else { return nil }
             return known.owner.canonicalID
         }
@@ -117,6 +115,16 @@ extension MetadataService {
         else { return nil }
         return (String(decoding: bytes[..<colon], as: UTF8.self), Array(bytes[(colon + 1)...]))
     }
+}
+
+/// Takes the same time however much of the guess is right.
+@inline(never)
+private func matches(_ given: [UInt8], secret: String) -> Bool {
+    let expected = Array(secret.utf8)
+    guard !expected.isEmpty else { return given.isEmpty }
+    var difference = given.count ^ expected.count
+    for place in given.indices { difference |= Int(given[place] ^ expected[place % expected.count]) }
+    return difference == 0
 }
 
 extension ClientRequest {

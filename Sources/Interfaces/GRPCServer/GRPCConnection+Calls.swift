@@ -137,7 +137,9 @@ extension GRPCConnection {
         count(message, unsentOf: call)
         writeHeaders(of: call)
         write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
-        write(.headers(.init(headers: withID(of: call, Self.trailers), endStream: true)), on: call.id)
+        // HPACK has to encode each id anew, which is wasted on one that appears in no log.
+        let trailers = call.context.notes.isRecorded ? withID(of: call, Self.trailers) : Self.trailers
+        write(.headers(.init(headers: trailers, endStream: true)), on: call.id)
         flushSoon()
     }
 
