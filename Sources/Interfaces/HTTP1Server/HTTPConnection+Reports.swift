@@ -6,16 +6,24 @@ extension HTTPConnection {
     func report(_ response: HTTPResponse, isComplete: Bool) {
         guard let observer = response.observer else { return }
         let transfer = transferSoFar(isComplete: isComplete && phase != .closed)
-        if transfer.isComplete, input.unsentByteCount > 0 { return reportOnceSent(response, transfer) }
+        if transfer.isComplete, input.unsentByteCount > 0, isDownload { return reportOnceSent(response, transfer) }
         observer.responseEnded(response, transfer)
     }
 
+    /// An observer keeps its request, which no budget counts after the response. So it may wait for the client only if the request
+    /// has no body, and if few such responses fit into the write buffer.
+    private var isDownload: Bool { receivedBodyByteCount == 0 && sentBodyByteCount >= 32 << 10 }
+
     @inline(never)
     private func reportOnceSent(_ response: HTTPResponse, _ transfer: HTTPTransfer) {
-        input.lastCountedWrite?.whenComplete { result in
+        var head = response
+        // A producer keeps its reader and that reader's buffers.
+        head.body = .none
+        input.lastCountedWrite?.whenComplete { [head, start = NIODeadline.now()] result in
             var transfer = transfer
+            transfer.sendingSince = start
             if case .failure = result { transfer.isComplete = false }
-            response.observer?.responseEnded(response, transfer)
+            head.observer?.responseEnded(head, transfer)
         }
     }
 

@@ -8,6 +8,8 @@ package struct HTTPTransfer: Sendable {
     package var sentByteCount: UInt64
     /// The whole response was sent.
     package var isComplete: Bool
+    /// Since when the finished response has waited for the client to read it.
+    package var sendingSince: NIODeadline?
 
     package init(receivedByteCount: UInt64 = 0, sentByteCount: UInt64 = 0, isComplete: Bool = false) {
         (self.receivedByteCount, self.sentByteCount, self.isComplete) = (receivedByteCount, sentByteCount, isComplete)
@@ -16,6 +18,7 @@ package struct HTTPTransfer: Sendable {
 
 package protocol HTTPResponseObserver: AnyObject, Sendable {
     /// Called once on the connection's event loop: after the last byte, when the response breaks off, or if the client has left.
+    /// The response may come without its body.
     func responseEnded(_ response: HTTPResponse, _ transfer: HTTPTransfer)
 }
 

@@ -115,7 +115,10 @@ final class RequestReport: HTTPResponseObserver, @unchecked Sendable {
         (record.receivedByteCount, record.sentByteCount) = (transfer.receivedByteCount, transfer.sentByteCount)
         (record.isAudited, record.isBrokenOff) = (hasAuditLine, !transfer.isComplete)
         record.isOpenEnded = routed?.operation == .listenBucketNotification
-        if destination.hub.wantsPhases(nanoseconds: nanoseconds) { record.phases = timing.phases() }
+        if destination.hub.wantsPhases(nanoseconds: nanoseconds) {
+            if let start = transfer.sendingSince { timing.waited(.sending, since: start) }
+            record.phases = timing.phases(until: timing.begin + .nanoseconds(Int64(nanoseconds)))
+        }
         destination.hub.submit(record)
     }
 
