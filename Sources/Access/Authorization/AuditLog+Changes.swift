@@ -2,7 +2,6 @@ import AccessPolicy
 import Addresses
 package import Logging
 package import NIOCore
-import Telemetry
 
 /// How an audited request ended.
 package enum AuditResult: Sendable, Hashable {
@@ -28,12 +27,14 @@ package enum AuditResult: Sendable, Hashable {
         }
     }
 
+    package var isFailure: Bool { if case .failed = self { true } else { false } }
+
     /// Anybody can fail without a key, and so could fill the log.
     package func isRecorded(for identity: S3Identity) -> Bool {
-        if case .failed = self { !identity.isAnonymous } else { true }
+        !isFailure || !identity.isAnonymous
     }
 
-    package func message(done: String, attempt: String) -> Logger.Message {
+    func message(done: String, attempt: String) -> Logger.Message {
         switch self {
         case .done: "\(done)"
         case .failed: "\(attempt) failed"
@@ -42,13 +43,13 @@ package enum AuditResult: Sendable, Hashable {
     }
 }
 
-/// The lines of the operations that their `AuditRule` selects. No rate limit applies to them.
+/// The lines of the operations that their `AuditRule` selects.
 extension AuditLog {
     /// One key of a batch.
     package struct Deletion: Sendable {
         let key: String
         let version: String?
-        let result: AuditResult
+        package let result: AuditResult
 
         package init(key: String, version: String?, result: AuditResult) {
             (self.key, self.version, self.result) = (key, version, result)
@@ -71,24 +72,26 @@ extension AuditLog {
         ]
     }
 
+    /// - Returns: whether the line was written.
     package func write(
         _ interface: String, action: String, _ facts: ClientRequest, requestID: String, result: AuditResult,
         _ more: Logger.Metadata = [:]
-    ) {
-        guard result.isRecorded(for: facts.identity) else { return }
+    ) -> Bool {
         var metadata = Self.fields(action: action, facts, requestID: requestID, result: result)
         if !facts.key.isEmpty { metadata["key"] = Self.value(facts.key) }
         if !facts.key.isEmpty, let version = facts.versionText { metadata["version"] = Self.value(version.utf8) }
         if let list = facts.options[.accessControlList] { metadata["acl"] = Self.value(list.utf8) }
-        logger.audit(
-            result.message(done: "\(interface) access changed", attempt: "\(interface) access change"),
-            metadata: metadata.merging(more) { $1 })
+        return record(
+            result, by: facts.identity, done: "\(interface) access changed", attempt: "\(interface) access change",
+            metadata.merging(more) { $1 })
     }
 
     /// Lists the keys of a batch by their results, as `key` or `key?versionId=…` with spaces between them.
+    /// Refused keys get only one line for each error.
     package func write(_ interface: String, action: String, deletions: [Deletion], _ facts: ClientRequest, requestID: String) {
         for (result, group) in Dictionary(grouping: deletions, by: \.result) where result.isRecorded(for: facts.identity) {
             var metadata = Self.fields(action: action, facts, requestID: requestID, result: result)
+            if result.isFailure { metadata["count"] = "\(group.count)" }
             var list: [UInt8] = []
             for (position, deletion) in group.enumerated() {
                 if !list.isEmpty { list.append(UInt8(ascii: " ")) }
@@ -99,8 +102,10 @@ extension AuditLog {
                 }
                 guard list.count >= Self.listByteCount || position == group.count - 1 else { continue }
                 metadata["objects"] = .string(String(decoding: list, as: UTF8.self))
-                logger.audit(
-                    result.message(done: "\(interface) objects deleted", attempt: "\(interface) deletion"), metadata: metadata)
+                record(
+                    result, by: facts.identity, done: "\(interface) objects deleted", attempt: "\(interface) deletion", metadata
+                )
+                if result.isFailure { break }
                 list = []
             }
         }
@@ -123,9 +128,10 @@ extension AuditLog {
     private static func append(_ text: String, to list: inout [UInt8]) {
         for byte in text.utf8.prefix(valueByteCountMax) {
             switch byte {
-            case UInt8(ascii: " "): list += "%20".utf8
-            case UInt8(ascii: "%"): list += "%25".utf8
-            case UInt8(ascii: "?"): list += "%3F".utf8
+            // The log's own escapes for control characters would make a line up to six times as long.
+            case 0...UInt8(ascii: " "), 0x7F, UInt8(ascii: "%"), UInt8(ascii: "?"):
+                list += (byte < 16 ? "%0" : "%").utf8
+                list += String(byte, radix: 16, uppercase: true).utf8
             default: list.append(byte)
             }
         }

@@ -1,5 +1,6 @@
 import Addresses
 package import Logging
+import MetadataState
 package import NIOCore
 import Synchronization
 import Telemetry
@@ -11,10 +12,44 @@ package final class AuditLog: Sendable {
     /// Longer than any key: the client chooses what stands there.
     private static let accessKeyCountMax = 128
 
-    package let logger: Logger
+    private let logger: Logger
     private let gate = Mutex(LogGate<ClientAddress>())
+    private let allowance = Mutex(FailureAllowance())
+    private let credentials: S3CredentialStore
 
-    init(_ logger: Logger) { self.logger = logger }
+    init(_ logger: Logger, credentials: S3CredentialStore) { (self.logger, self.credentials) = (logger, credentials) }
+
+    /// Writes a line about an audited request, unless it has failed and its caller has used up the allowance for that.
+    /// - Returns: whether the line was written.
+    @discardableResult
+    package func record(
+        _ result: AuditResult, by identity: S3Identity, done: String, attempt: String, _ fields: Logger.Metadata
+    ) -> Bool {
+        guard result.isRecorded(for: identity) else { return false }
+        // A new key or session must not bring a new allowance.
+        let caller = "\(identity.owner.canonicalID) \(identity.leaseUser)"
+        let leftOutCount = allowance.withLock { $0.admit(caller, isFailure: result.isFailure, now: .now) }
+        guard let leftOutCount else { return false }
+        var fields = fields
+        if leftOutCount > 0 { fields["left_out"] = "\(leftOutCount)" }
+        logger.audit(result.message(done: done, attempt: attempt), metadata: fields)
+        return true
+    }
+
+    package func knows(accessKey: String) -> Bool {
+        do throws(S3Error) {
+            _ = try credentials.credential(accessKey: accessKey, token: nil, nowMilliseconds: credentials.clock())
+            return true
+        } catch { return error.isColdCaller || error == .identityDisabled }
+    }
+
+    /// An unknown id may be a misplaced secret, so it is shown only if it begins like a generated one.
+    package func shown(accessKey: String) -> String {
+        guard accessKey.hasPrefix("AKIA") || accessKey.hasPrefix("ASIA") || knows(accessKey: accessKey) else {
+            return "unknown"
+        }
+        return String(decoding: accessKey.utf8.prefix(Self.accessKeyCountMax), as: UTF8.self)
+    }
 
     /// A call of gRPC was refused.
     package func write(call: String, isDenial: Bool, accessKey: String?, from address: SocketAddress?) {
@@ -39,7 +74,7 @@ package final class AuditLog: Sendable {
         guard let leftOutCount else { return }
         var metadata = metadata
         metadata["from"] = "\(NetworkAddress.text(address))"
-        if let accessKey { metadata["access_key"] = "\(accessKey.prefix(Self.accessKeyCountMax))" }
+        if let accessKey { metadata["access_key"] = .string(shown(accessKey: accessKey)) }
         if leftOutCount > 0 { metadata["left_out"] = "\(leftOutCount)" }
         logger.audit("\(message)", metadata: metadata)
     }

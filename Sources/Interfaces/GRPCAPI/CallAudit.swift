@@ -3,10 +3,9 @@ import GRPCServer
 import Logging
 import NIOHPACK
 import RequestLog
-import Telemetry
 
 /// When a call leaves an audit line. It must if it changes rights, weakens a protection or destroys more than one object.
-/// Tags count as rights, because policies can depend on them.
+/// An existing object's tags count as rights, because policies can depend on them.
 enum CallAudit<Request: CallMessage>: Sendable {
     case never
     case always
@@ -33,7 +32,12 @@ extension MetadataService {
             return response
         } catch {
             let status = GRPCStatus(thrown: error)
-            let isUnknown = Task.isCancelled || status.code == .unknown || status.code == .internal
+            // A refusal is certain even if the client has left.
+            let refusals: [GRPCStatusCode] = [
+                .permissionDenied, .unauthenticated, .invalidArgument, .notFound, .failedPrecondition,
+            ]
+            let isUnknown =
+                Task.isCancelled && !refusals.contains(status.code) || status.code == .unknown || status.code == .internal
             let result: AuditResult = isUnknown ? .unknown(code: status.errorCode) : .failed(code: status.errorCode)
             AuditedCall(context, result, authority.audit)?.write(message, nil)
             throw error
@@ -64,8 +68,11 @@ private struct AuditedCall {
         switch message {
         case let commit as RPCCommitRequest: write(commit.operations)
         case let revocation as RPCRevokeLeaseRequest:
-            let count = (response as? RPCRevokeLeaseResponse).map { "\($0.count)" } ?? ""
-            line("objects deleted", or: "deletion", subject, ["lease": "\(revocation.lease)", "count": count])
+            let count = (response as? RPCRevokeLeaseResponse)?.count
+            // This is how every lock is released.
+            if result.isFailure || count == 0 || count == 1 { return leaveOut() }
+            line(
+                "objects deleted", or: "deletion", subject, ["lease": "\(revocation.lease)", "count": count?.description ?? ""])
         case let rename as RPCRenamePrefixRequest:
             let count = (response as? RPCRenamePrefixResponse).map { "\($0.count)" } ?? ""
             line(
@@ -77,6 +84,8 @@ private struct AuditedCall {
     }
 
     private func write(_ operations: [RPCOperation]) {
+        // Losing a race is an everyday outcome.
+        if result == .failed(code: "PreconditionFailed") { return leaveOut() }
         // A refused transaction has changed nothing, and its names may be anything.
         if case .failed = result { return line("", or: "transaction", subject, ["count": "\(operations.count)"]) }
         for (bucket, group) in Dictionary(grouping: operations.filter(\.isDeletion).map(\.subject), by: \.bucket) {
@@ -103,8 +112,10 @@ private struct AuditedCall {
             // No valid key is longer.
             fields[name] = .string(String(decoding: text.utf8.prefix(1024), as: UTF8.self))
         }
-        log.logger.audit(result.message(done: "gRPC \(done)", attempt: "gRPC \(attempt)"), metadata: fields)
+        if !log.record(result, by: caller.identity, done: "gRPC \(done)", attempt: "gRPC \(attempt)", fields) { leaveOut() }
     }
+
+    private func leaveOut() { caller.context.notes.withFacts { $0.isAudited = false } }
 }
 
 extension RPCCommitRequest {
@@ -113,18 +124,13 @@ extension RPCCommitRequest {
     }
 }
 
-extension RPCObjectToPut {
-    var hasTags: Bool { hasAttributes && !attributes.tags.isEmpty }
-}
-
 extension RPCOperation {
     fileprivate var isDeletion: Bool { if case .delete? = operation { true } else { false } }
 
     fileprivate var changesTags: Bool {
         switch operation {
         case .setTags?: true
-        case .put(let put)?: put.object.hasTags
-        case .check?, .get?, .delete?, .setAttributes?, nil: false
+        case .put?, .check?, .get?, .delete?, .setAttributes?, nil: false
         }
     }
 }

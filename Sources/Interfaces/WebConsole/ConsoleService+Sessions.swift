@@ -139,6 +139,9 @@ extension ConsoleService {
 
     private func refusal(_ message: String, _ accessKey: String?, _ request: HTTPRequest) -> AdminError {
         authority.audit.write(consoleRequest: "sign-in", isDenial: false, accessKey: accessKey, from: request.remoteAddress)
+        if let accessKey, authority.audit.knows(accessKey: accessKey) {
+            AdminExchange.current?.note { $0.accessKey = accessKey }
+        }
         return AdminError(.forbidden, "SignInRefused", message)
     }
 

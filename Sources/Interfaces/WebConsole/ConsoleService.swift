@@ -35,7 +35,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
         (self.settings, self.authority, self.s3, self.admin) = (settings, authority, s3, admin)
         (self.history, self.trail, self.logger) = (history, trail, logger)
         tickets = Tickets(masterSecrets: s3.configuration.masterSecrets)
-        signIns = SignInGuard(logger: logger)
+        signIns = SignInGuard(logger: logger, audit: authority.audit)
     }
 
     package var signInSamples: [MetricSample] {

@@ -1,5 +1,6 @@
 import Addresses
 import AdminAPI
+import Authorization
 import HTTP1Server
 import Logging
 import NIOCore
@@ -19,8 +20,9 @@ final class SignInGuard: Sendable {
 
     private let state = Mutex(State())
     private let logger: Logger
+    private let audit: AuditLog
 
-    init(logger: Logger) { self.logger = logger }
+    init(logger: Logger, audit: AuditLog) { (self.logger, self.audit) = (logger, audit) }
 
     /// Sign-ins by key, by their outcome.
     var counts: [String: Int] { state.withLock { $0.counts } }
@@ -41,7 +43,7 @@ final class SignInGuard: Sendable {
             if isLogged {
                 logger.audit(
                     "Console sign-ins throttled",
-                    metadata: ["from": "\(NetworkAddress.text(remote))", "access_key": "\(accessKey.prefix(128))"])
+                    metadata: ["from": "\(NetworkAddress.text(remote))", "access_key": "\(audit.shown(accessKey: accessKey))"])
             }
             let seconds = wait.components.seconds + 1
             throw AdminError(

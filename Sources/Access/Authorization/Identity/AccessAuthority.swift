@@ -21,7 +21,7 @@ package final class AccessAuthority<Engine: ObjectEngine>: Sendable {
         credentials.clock = clock
         (self.iam, self.credentials, self.clock) = (iam, credentials, clock)
         self.gate = gate
-        audit = AuditLog(logger)
+        audit = AuditLog(logger, credentials: credentials)
     }
 
     /// - Parameter isNewest: by the newest state of the cluster, and not just by that of this node. A key of the configuration needs

@@ -4,19 +4,30 @@ import AccessPolicy
 package enum AuditRule: Sendable {
     case never
     case always
-    /// If what it creates gets grants for others, tags that policies can depend on, or a bucket's ownership or lock setting.
+    /// If what it creates gets grants for others, less than the default retention, or a bucket's ownership or lock setting.
+    /// Also if it replaces an existing object's tags, on which policies can depend.
     case ifGranting
     /// If it asks to bypass governance retention.
     case ifBypassing
 }
 
 extension ClientRequest {
-    package var isAudited: Bool {
+    /// Whether it gives a new object a retention. The bucket's default then decides if it is audited.
+    package var choosesRetention: Bool {
+        mentionsProtection && operation.row.audit == .ifGranting && options[.objectLockMode] != nil
+    }
+
+    private var copiesOntoItself: Bool { options[.copySource] == "\(bucket)/\(String(decoding: key, as: UTF8.self))" }
+
+    /// Whether it may need an audit line.
+    package var isAudited: Bool { isAuditedInAnyBucket || choosesRetention }
+
+    package var isAuditedInAnyBucket: Bool {
         switch operation.row.audit {
         case .never: false
         case .always: true
         case .ifGranting:
-            grantsToOthers || replacesTags || objectTags?.isEmpty == false
+            grantsToOthers || replacesTags && copiesOntoItself
                 || operation == .createBucket && (enablesLock || options[.objectOwnership] != nil)
         case .ifBypassing: bypassesGovernance
         }

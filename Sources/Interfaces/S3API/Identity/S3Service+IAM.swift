@@ -64,7 +64,7 @@ extension S3Service {
 
     /// Who changed what, or tried to.
     private func audit(_ call: IAMCall, _ answer: IAMValue?, _ result: AuditResult, _ report: RequestReport) {
-        guard !IAMRequest.isReading(call.action), result.isRecorded(for: call.identity) else { return }
+        guard !IAMRequest.isReading(call.action) else { return }
         let target = IAMRequest.subject(of: call.action) { name in
             // Who makes an access key need not have chosen its id.
             call.parameters.first { $0.name == name }?.value ?? answer?.text("AccessKey", name)
@@ -80,8 +80,8 @@ extension S3Service {
         {
             metadata["subject"] = .string(subject)
         }
-        logger.audit(result.message(done: "IAM action carried out", attempt: "IAM action"), metadata: metadata)
-        report.hasAuditLine = true
+        report.hasAuditLine = authority.audit.record(
+            result, by: call.identity, done: "IAM action carried out", attempt: "IAM action", metadata)
     }
 
     /// The call that the form makes, once its signature has been verified.

@@ -59,17 +59,21 @@ extension S3Operations {
         if case .failure(let error) = outcomes.first, [.noSuchBucket, .accessDenied, .accessChanged].contains(error.code) {
             throw S3Error(error, for: request.facts)
         }
-        await record(list, outcomes: outcomes, refusals: refusals, request)
-        return try await answer(list, outcomes: outcomes, refusals: refusals, request)
+        let refusal = await record(list, outcomes: outcomes, refusals: refusals, request)
+        var response = try await answer(list, outcomes: outcomes, refusals: refusals, request)
+        if let refusal { response.headers.replaceOrAdd(name: AuditLog.refusedBatchHeader, value: refusal) }
+        return response
     }
 
     /// Writes the audit lines that name the keys.
+    /// - Returns: the first error's code if every key was refused.
+    @discardableResult
     private func record(
         _ list: DeletionList, outcomes: [Result<DeleteObjectResult, EngineError>], refusals: [Int: S3Error],
         _ request: S3Request
-    ) async {
-        guard let audit else { return }
-        let write: @Sendable () -> Void = {
+    ) async -> String? {
+        guard let audit else { return nil }
+        let write: @Sendable () -> String? = {
             var remaining = outcomes.makeIterator()
             var deletions: [AuditLog.Deletion] = []
             for (position, item) in list.items.enumerated() {
@@ -78,9 +82,10 @@ extension S3Operations {
                 deletions.append(AuditLog.Deletion(key: item.key, version: item.versionID, result: AuditResult(failure)))
             }
             audit.write("S3", action: request.operationName, deletions: deletions, request.facts, requestID: request.requestID)
+            return deletions.allSatisfy(\.result.isFailure) ? deletions.first?.result.text : nil
         }
         // A megabyte of keys is too much for an event loop, unless the server is stopping and has no other thread.
-        do { try await objects.hashing.start(on: request.eventLoop, write).get() } catch { write() }
+        do { return try await objects.hashing.start(on: request.eventLoop, write).get() } catch { return write() }
     }
 
     private func answer(

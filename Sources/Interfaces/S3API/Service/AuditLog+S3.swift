@@ -1,7 +1,11 @@
+import AccessPolicy
 import Authorization
+import Engines
 import HTTP1Server
 import Logging
+import MetadataState
 import NIOHTTP1
+import TextFormats
 
 /// The audit lines of S3.
 extension AuditLog {
@@ -19,19 +23,48 @@ extension AuditLog {
         write("S3", isDenial: isDenial, accessKey: accessKey, from: request.remoteAddress, metadata)
     }
 
+    /// DeleteObjects answers 200 even if it has refused every key, and then leaves an error's code in this header. It is never sent.
+    static let refusedBatchHeader = "x-rustfs-refused-batch"
+
+    @inline(never)
+    func write(_ report: RequestReport, answered response: inout HTTPResponse, by engine: some ObjectEngine) {
+        var result = AuditResult.done
+        if let code = response.headers.first(name: Self.refusedBatchHeader) {
+            result = .failed(code: code)
+            response.headers.remove(name: Self.refusedBatchHeader)
+        }
+        write(report, result: result, version: response.headers.first(name: "x-amz-version-id"), by: engine)
+    }
+
     /// Writes the line of a request that its operation's rule has selected.
     @inline(never)
-    func write(_ report: RequestReport, result: AuditResult, version: String? = nil) {
+    func write(_ report: RequestReport, result: AuditResult, version: String? = nil, by engine: some ObjectEngine) {
         guard let facts = report.audited else { return }
+        let weakRetention = facts.choosesRetention ? Self.weakRetention(of: facts, in: engine.bucketAtHand(facts.bucket)) : nil
+        guard facts.isAuditedInAnyBucket || weakRetention != nil else { return }
         var more: Logger.Metadata = [
             "host": "\((report.request.headers.first(name: "host") ?? "").prefix(256))",
             "path": "\(Self.path(of: report.request))",
         ]
+        if let weakRetention { more["retention"] = .string(weakRetention) }
         if let version { more["version"] = .string(version) }
         if let source = report.source { more["source"] = .string(String(decoding: source.utf8.prefix(1200), as: UTF8.self)) }
         let operation = report.routed?.operation ?? facts.operation
-        write("S3", action: operation.name, facts, requestID: report.requestID, result: result, more)
-        report.hasAuditLine = result.isRecorded(for: facts.identity)
+        report.hasAuditLine = write("S3", action: operation.name, facts, requestID: report.requestID, result: result, more)
+    }
+
+    /// The retention that a new object asks for, unless it is known to be as strong as the bucket's default.
+    private static func weakRetention(of facts: ClientRequest, in bucket: BucketInfo?) -> String? {
+        guard let mode = RetentionMode(name: facts.options[.objectLockMode] ?? ""),
+            let until = ISODate.milliseconds(facts.options[.objectLockRetainUntilDate] ?? "")
+        else { return nil }
+        if let bucket {
+            guard let usual = bucket.controls.defaultRetention?.retention(from: facts.nowMilliseconds) else { return nil }
+            // A client that asks for the same period has computed the date earlier, and by its own clock.
+            let slack: UInt64 = 15 * 60_000
+            if until + slack >= usual.untilMilliseconds, mode == .compliance || mode == usual.mode { return nil }
+        }
+        return "\(mode.name) until \(ISODate.text(milliseconds: until))"
     }
 
     private static func path(of request: HTTPRequest) -> Substring { request.target.prefix { $0 != "?" }.prefix(256) }

@@ -375,7 +375,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             addCommonHeaders(&response, requestID: call.requestID)
             metrics.record(successOf: call.routed, status: response.status, since: call.begin)
             if call.report.isAudited {
-                authority.audit.write(call.report, result: .done, version: response.headers.first(name: "x-amz-version-id"))
+                authority.audit.write(call.report, answered: &response, by: engine)
             }
             return response
         case .failure(let error):
@@ -383,7 +383,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             metrics.record(call.routed?.metricsName, status: error.httpStatus, error: error.code, since: call.begin)
             authority.audit.write(error, call.request, requestID: call.requestID)
             call.report.fail(with: error)
-            if call.report.isAudited { authority.audit.write(call.report, result: AuditResult(error)) }
+            if call.report.isAudited { authority.audit.write(call.report, result: AuditResult(error), by: engine) }
             var response = errorResponse(error, call.request, requestID: call.requestID)
             // Clients look for a bucket's region by a HEAD that may well be refused.
             if call.routed?.operation == .headBucket {
