@@ -23,6 +23,9 @@ services:
       TMPDIR: /data
     volumes: ["backup:/data"]
     restart: unless-stopped
+    logging:
+      driver: json-file
+      options: {max-size: 10m, max-file: "3"}
     read_only: true
     cap_drop: [ALL]
     security_opt: [no-new-privileges]

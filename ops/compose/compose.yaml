@@ -12,6 +12,10 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
+  # By default, Docker never rotates a log. This one holds the audit trail: docs/operations/audit.md.
+  logging:
+    driver: json-file
+    options: {max-size: 100m, max-file: "10"}
   # Longer than s3.limits.shutdown_timeout_seconds.
   stop_grace_period: 60s
   # Podman does not read the one of an OCI image.
