@@ -8,7 +8,7 @@ import time
 import grpc
 import pytest
 import requests
-from support.clients import make_client, make_user
+from support.clients import error_of, make_client, make_user
 from support.rpc import METHODS, Store, failure, messages
 from support.server import Server, wait_for
 
@@ -88,6 +88,15 @@ def test_a_grpc_record_names_the_user_and_the_version(node):
         assert 5000 < record[direction] < 5500
 
 
+def test_swapped_keys_leave_no_secret_in_the_log(node):
+    swapped = node.keys[::-1]
+    node.call("GetFeatures", swapped)
+    error_of(make_client(node, (swapped[0].replace("/", ""), swapped[1])).list_buckets)
+    for message in ("gRPC authentication refused", "S3 authentication refused"):
+        found = wait_for(lambda message=message: [line for _, line in node.lines if message in line], what=message)
+        assert json.loads(found[0])["metadata"]["access_key"] == "unknown"
+
+
 def test_refused_grpc_calls_have_a_user_only_with_the_right_secret(node):
     wrong = node.call("DeleteBucket", (node.keys[0], "wrong"), bucket="calls")
     check(wrong, status=403, error="SignatureDoesNotMatch", user=None, account=None, access_key=node.keys[0], bucket="calls", audit=None)
@@ -127,22 +136,26 @@ def test_grpc_calls_that_destroy_several_objects_are_audited(node):
     deletions = [{"delete": {"bucket": "calls", "key": key}} for key in ("new/1", "new/2 b")]
     unmet = {"check": {"bucket": "calls", "key": "x", "conditions": {"if_absent": True}}}
     assert failure(lambda: node.store.Commit(operations=[*deletions, unmet])) == ("FAILED_PRECONDITION", "PreconditionFailed", 2)
-    check(node.audit(node.record(operation="Commit", status=412)), message="gRPC transaction failed", result="PreconditionFailed")
+    check(node.record(operation="Commit", status=412), audit=None)
+    single = node.store.GrantLease(ttl_ms=600_000).lease
+    node.store.PutObject(object={"bucket": "calls", "key": "lock", "lease": single})
+    for _ in range(2):
+        check(node.call("RevokeLease", lease=single), audit=None)
     check(node.audit(node.call("Commit", operations=deletions)), message="gRPC objects deleted", user="carol", objects="new/1 new/2%20b")
     check(node.audit(node.call("RevokeLease", lease=lease)), message="gRPC objects deleted", user="carol", lease=str(lease), count="3")
 
 
-def test_every_way_to_set_tags_by_grpc_is_audited(node):
+def test_grpc_tags_are_audited_only_on_existing_objects(node):
     name = {"bucket": "calls", "key": "tagged"}
     tagged = {**name, "attributes": {"tags": TAGS}}
     for method, fields in (
         ("PutObject", {"object": tagged}),
         ("UploadObject", {"object": tagged}),
         ("CreateMultipartUpload", tagged),
-        ("SetObjectTags", name),
-        ("Commit", {"operations": [{"set_tags": name}]}),
         ("Commit", {"operations": [{"put": {"object": tagged}}]}),
     ):
+        check(node.call(method, **fields), status=200, audit=None)
+    for method, fields in (("SetObjectTags", name), ("Commit", {"operations": [{"set_tags": name}]})):
         check(node.audit(node.call(method, **fields)), **name, action=method, user="carol", result="done")
 
 
@@ -190,7 +203,8 @@ def test_each_console_request_has_one_record_with_its_user(node):
 
     before = len(node.records(interface="console"))
     check(node.fetch("/console/")[1], operation="page", user=None)
-    check(sign_in(node.keys[0], "wrong")[1], operation="sign-in", error="SignInRefused", user=None)
+    check(sign_in(*reversed(node.keys))[1], error="SignInRefused", access_key=None)
+    check(sign_in(node.keys[0], "wrong")[1], operation="sign-in", error="SignInRefused", user=None, access_key=node.keys[0])
     reply, record = sign_in(*node.keys)
     check(node.audit(record), message="Console sign-in", access_key=node.keys[0], by=reply.json()["arn"])
     ticket = reply.json()["ticket"]
@@ -206,6 +220,6 @@ def test_each_console_request_has_one_record_with_its_user(node):
     check(node.audit(ask("api/admin?/quotas", "list-quotas")[1]), by=reply.json()["arn"])
     shared = ask("api/share", "share-link", "POST", json={"target": "/calls/seen", "host": "localhost", "seconds": 60})[1]
     check(node.audit(shared), message="Console link shared", by=reply.json()["arn"], path="/calls/seen", seconds="60")
-    assert len(node.records(interface="console")) == before + 8
+    assert len(node.records(interface="console")) == before + 9
     for secret in (ticket, url.partition("?")[2]):
         assert secret[:40] not in node.access_log.read_text()

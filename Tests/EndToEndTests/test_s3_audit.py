@@ -9,6 +9,9 @@ import uuid
 
 import pytest
 import requests
+from botocore.auth import S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 from support.clients import connect, error_of, head_bytes, make_client, make_user, raw, signed_headers
 from support.server import USERS, Server, wait_for, write_configuration
 from test_iam import allow, policy, session_client
@@ -101,9 +104,9 @@ def test_a_batch_names_every_key_with_its_result(node, ann, vault):
 def test_grants_tags_and_protections_are_audited_and_plain_requests_are_not(node, ann, vault):
     tags, source = {"TagSet": [{"Key": "a", "Value": "b"}]}, f"{vault}/k"
     for method, arguments in [
-        ("put_object", {"Key": "k", "ACL": "public-read"}), ("put_object", {"Key": "k", "Tagging": "a=b"}),
+        ("put_object", {"Key": "k", "ACL": "public-read"}),
         ("create_multipart_upload", {"Key": "k", "GrantRead": f'id="{"a" * 64}"'}),
-        ("copy_object", {"Key": "c", "CopySource": source, "TaggingDirective": "REPLACE"}),
+        ("copy_object", {"Key": "k", "CopySource": source, "MetadataDirective": "REPLACE", "TaggingDirective": "REPLACE"}),
         ("put_object_tagging", {"Key": "k", "Tagging": tags}), ("delete_object_tagging", {"Key": "k"}),
         ("put_object_retention", {"Key": "k", "Retention": {}}), ("put_bucket_tagging", {"Tagging": tags}),
         ("put_bucket_versioning", {"VersioningConfiguration": {"Status": "Enabled"}}),
@@ -111,8 +114,61 @@ def test_grants_tags_and_protections_are_audited_and_plain_requests_are_not(node
     ]:
         line = audited(node, getattr(ann, method)(Bucket=vault, **arguments))
         has(line, action=ann.meta.method_to_api_mapping[method], key=arguments.get("Key"), source=arguments.get("CopySource"))
-    for answer in [ann.put_object(Bucket=vault, Key="k", ACL="private"), ann.delete_object(Bucket=vault, Key="k")]:
+    for answer in [
+        ann.put_object(Bucket=vault, Key="k", ACL="private"), ann.put_object(Bucket=vault, Key="k", ACL="bucket-owner-full-control", Tagging="a=b"),
+        ann.copy_object(Bucket=vault, Key="c", CopySource=source, TaggingDirective="REPLACE", Tagging="c=d"), ann.delete_object(Bucket=vault, Key="k"),
+    ]:
         has(record(node, answer), audit=None, version=answer["VersionId"])
+
+
+def test_the_audit_reads_a_request_as_its_handler_does(node, ann, keys, vault):
+    def send(method, target, *headers):
+        request = AWSRequest(method, f"{ann.meta.endpoint_url}/{vault}/{target}")
+        for header, value in headers:
+            request.headers.add_header(header, value)
+        S3SigV4QueryAuth(Credentials(*keys), "s3", ann.meta.region_name).add_auth(request)
+        url = urllib.parse.urlsplit(request.url)
+        head = "".join(f"{header}: {value}\r\n" for header, value in [("Host", url.netloc), ("Content-Length", 0), *headers])
+        with connect(node) as connection:
+            connection.sendall(f"{method} {url.path}?{url.query} HTTP/1.1\r\n{head}\r\n".encode())
+            return record(node, request_id=connection.recv(4096).split(b"x-amz-request-id: ")[1][:16].decode())
+
+    name = "X-Amz-Bypass-Governance-Retention"
+    for query, values, works in [(f"&{name}=True", [], True), ("", ["TRUE"], True), ("", ["true", "false"], True), ("", ["false", "true"], None)]:
+        found = send("DELETE", f"k?versionId={lock(ann, vault, 'k')}{query}", *((name, value) for value in values))
+        has(found, user="ann", status=204 if works else 403, audit=works)
+    for request in [("k?X-Amz-Acl=public-read",), ("k", ("X-AMZ-ACL", "public-read"), ("X-AMZ-ACL", "private"))]:
+        has(send("PUT", *request), status=200, audit=True)
+        assert raw(node, "GET", f"/{vault}/k", sign=False).status == 200
+
+
+def test_a_retention_below_the_default_is_audited(node, ann, vault):
+    rule = {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 2}}
+    ann.put_object_lock_configuration(Bucket=vault, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled", "Rule": rule})
+    for mode, days, is_weak in [("COMPLIANCE", 1, True), ("GOVERNANCE", 3, True), ("COMPLIANCE", 2, None)]:
+        until = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=days)
+        for call in (ann.put_object, ann.create_multipart_upload):
+            answer = call(Bucket=vault, Key="k", ObjectLockMode=mode, ObjectLockRetainUntilDate=until)
+            has(record(node, answer), audit=is_weak)
+            if is_weak:
+                assert audited(node, answer)["retention"].startswith(f"{mode} until {until.date()}")
+
+
+def test_a_caller_without_rights_cannot_flood_the_log(node, ann, vault):
+    keys = make_user(node, "noisy", {"Action": "s3:PutBucketTagging"})
+    s3 = make_client(node, keys)
+    batch = s3.delete_objects(Bucket=vault, Delete={"Objects": [{"Key": f"{number:01000}"} for number in range(50)]})
+    assert "x-rustfs-refused-batch" not in batch["ResponseMetadata"]["HTTPHeaders"]
+    has(audited(node, batch, "S3 access change failed"), result="AccessDenied")
+    has(audited(node, batch, "S3 deletion failed"), count="50")
+    for _ in range(230):
+        assert raw(node, "DELETE", f"/{vault}", access_key=keys[0], secret_key=keys[1]).status == 403
+    audited(node, error_of(lambda: ann.delete_bucket(Bucket="missing"))[2], "S3 access change failed")
+    audited(node, s3.delete_bucket_tagging(Bucket=vault))
+    own = [fields for each in printed(node, "err") if (fields := each.get("metadata", {})).get("user") == "noisy" and "result" in fields]
+    left_out = sum(int(each.get("left_out", 0)) for each in own)
+    assert 0 < left_out <= 32
+    assert len(own) + left_out == 233
 
 
 def test_a_session_leads_back_to_its_user(node, keys, vault):
