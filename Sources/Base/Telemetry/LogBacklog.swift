@@ -15,6 +15,9 @@ package final class LogBacklog: Sendable {
     }
 
     package static let standardError = LogBacklog(descriptor: STDERR_FILENO, byteCountMax: 16 << 20)
+    /// After `2>&1`, two backlogs could both count on the stream's last room.
+    package static let standardOutput: LogBacklog =
+        isOutputShared ? standardError : LogBacklog(descriptor: STDOUT_FILENO, byteCountMax: 1 << 20)
     /// `PIPE_BUF`: a pipe that `poll` calls writable has room for this much.
     private static let directByteCountMax = 4096
 
@@ -35,6 +38,8 @@ package final class LogBacklog: Sendable {
     /// Lines that found no room here, or whose write failed.
     package var droppedCount: Int { state.withLock { $0.droppedCount } }
 
+    package func write(_ text: String) { write(line: Array("\(text)\n".utf8)) }
+
     package func write(line: [UInt8]) {
         state.withLock { state in
             if state.byteCount == 0, isFile || line.count <= Self.directByteCountMax && isReady(within: 0) {
@@ -53,6 +58,13 @@ package final class LogBacklog: Sendable {
     package func flush(within limit: Duration = .seconds(2)) {
         let deadline = ContinuousClock.now + limit
         while state.withLock({ $0.byteCount }) > 0, .now < deadline { usleep(1000) }
+    }
+
+    private static var isOutputShared: Bool {
+        var output = stat()
+        var errors = stat()
+        guard unsafe fstat(STDOUT_FILENO, &output) == 0, unsafe fstat(STDERR_FILENO, &errors) == 0 else { return false }
+        return output.st_dev == errors.st_dev && output.st_ino == errors.st_ino
     }
 
     private func isReady(within milliseconds: Int32) -> Bool {

@@ -52,7 +52,8 @@ struct SelfRestart: Sendable {
         for path in [(try? FileManager.default.destinationOfSymbolicLink(atPath: link)) ?? link, link] {
             unsafe execve(path, arguments, variables)
         }
-        LineWriter.standardError.write("rustfs-metadata: cannot restart: \(unsafe String(cString: strerror(errno)))")
+        LogBacklog.standardError.write("rustfs-metadata: cannot restart: \(unsafe String(cString: strerror(errno)))")
+        LogBacklog.standardError.flush()
         _exit(1)
     }
 

@@ -277,15 +277,15 @@ private struct Node: Service {
         s3: [SocketAddress], admin: [SocketAddress], console: [SocketAddress], grpc: [SocketAddress], peers: SocketAddress?
     ) {
         let scheme = configuration.tls == nil ? "http" : "https"
-        for address in s3 { LineWriter.standardOutput.write("S3 endpoint: \(scheme)://\(address.authority)") }
+        for address in s3 { LogBacklog.standardOutput.write("S3 endpoint: \(scheme)://\(address.authority)") }
         let adminScheme = configuration.admin.tls == nil ? "http" : "https"
-        for address in admin { LineWriter.standardOutput.write("Admin endpoint: \(adminScheme)://\(address.authority)") }
+        for address in admin { LogBacklog.standardOutput.write("Admin endpoint: \(adminScheme)://\(address.authority)") }
         for address in console where configuration.console.isEnabled {
-            LineWriter.standardOutput.write("Console: \(adminScheme)://\(address.authority)/console/")
+            LogBacklog.standardOutput.write("Console: \(adminScheme)://\(address.authority)/console/")
         }
-        for address in grpc { LineWriter.standardOutput.write("gRPC endpoint: \(address.authority)") }
-        if let peers { LineWriter.standardOutput.write("Peer endpoint: \(peers.authority)") }
-        LineWriter.standardOutput.write("ready")
+        for address in grpc { LogBacklog.standardOutput.write("gRPC endpoint: \(address.authority)") }
+        if let peers { LogBacklog.standardOutput.write("Peer endpoint: \(peers.authority)") }
+        LogBacklog.standardOutput.write("ready")
         logger.info("The server is ready", metadata: ["s3": "\(s3.map(\.authority))", "admin": "\(admin.map(\.authority))"])
     }
 
