@@ -338,6 +338,7 @@ def test_a_directory_keeps_its_node_and_its_engine(cluster):
         cluster.write_configuration(node, engine="local")
         code, text = run_to_end(node)
         assert code == 1 and "belongs to node 3 of a cluster" in text and "metadata.engine_type must be 'replicated'" in text
+        assert not (node.data / "master.key").exists()
     finally:
         cluster.write_configuration(node)
         node.start()

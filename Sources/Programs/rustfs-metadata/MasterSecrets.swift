@@ -16,7 +16,8 @@ enum MasterSecrets {
     private static let fileName = "master.key"
 
     /// The present one, then earlier ones. Empty: the nodes of this cluster have no secret in common.
-    static func load(_ configuration: ServerConfiguration) throws -> [String] {
+    /// Nil: the node is alone and has none, so it needs `create`.
+    static func load(_ configuration: ServerConfiguration) throws -> [String]? {
         let replication = configuration.metadata.engineType == .replicated ? configuration.metadata.replication : nil
         // Whichever was used before opens what it has sealed.
         let secrets = configuration.encryption.secrets + (replication?.security.secrets ?? [])
@@ -30,9 +31,15 @@ enum MasterSecrets {
         guard try !fileSystem.list(directory).contains(fileName) else {
             throw ValueProblem("\(path) does not lead to a file. If it is a link, check that its disk is mounted")
         }
+        return nil
+    }
+
+    /// Only once the engine has accepted the directory. In that of a cluster's member, it would leave a key that the peers lack.
+    static func create(_ configuration: ServerConfiguration) throws -> [String] {
+        let directory = AbsolutePath.of(configuration.dataDirectory)
         let bytes = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
         let secret = String(decoding: Hexadecimal.encode(bytes), as: UTF8.self)
-        try fileSystem.replaceFile(path, in: directory, with: Array("\(secret)\n".utf8))
+        try POSIXFileSystem().replaceFile("\(directory)/\(fileName)", in: directory, with: Array("\(secret)\n".utf8))
         return [secret]
     }
 

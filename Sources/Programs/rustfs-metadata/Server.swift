@@ -116,9 +116,14 @@ private struct Node: Service {
     ///   - startPeers: returns where the node listens for the others of its cluster.
     ///   - leave: runs after the last request, while the engine is still open.
     private func run(
-        _ engine: some ServedEngine, masterSecrets: [String], on loops: MultiThreadedEventLoopGroup,
+        _ engine: some ServedEngine, masterSecrets loaded: [String]?, on loops: MultiThreadedEventLoopGroup,
         startPeers: @escaping () async throws -> SocketAddress? = { nil }, leave: @escaping () async -> Void = {}
     ) async throws {
+        let masterSecrets: [String]
+        do { masterSecrets = try loaded ?? MasterSecrets.create(configuration) } catch {
+            await engine.close()
+            throw error
+        }
         func run<Front: ObjectEngine>(front: (KeyManager) -> Front) async throws {
             let backend = Backend(
                 engine, front: front, configuration, masterSecrets: masterSecrets, loops: loops, metrics: server.metrics,
