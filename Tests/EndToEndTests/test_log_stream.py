@@ -5,6 +5,7 @@ import fcntl
 import json
 import mmap
 import os
+import signal
 import subprocess
 
 import pytest
@@ -80,3 +81,18 @@ def test_half_a_line_on_a_full_disk_does_not_spoil_the_next_one(node, tmp_path):
         disk.clear()
         audit(node, "second")
         assert audited_buckets(node.log().splitlines())[-1] == "second"
+
+
+@pytest.mark.long
+def test_a_shutdown_logs_a_write_that_has_lost_its_client_and_its_quorum(own_cluster):
+    cluster = own_cluster(extra="log: {access: {target: stdout}}\n").start()
+    leader = cluster.wait_for_leader()
+    assert leader.client().request("PUT", "/files").status == 200
+    for other in set(cluster.nodes) - {leader}:
+        other.process.send_signal(signal.SIGSTOP)
+        wait_until(lambda other=other: not other.is_running(), 60, "the node is frozen")
+    with contextlib.closing(leader.client(timeout=1)) as client, contextlib.suppress(TimeoutError):
+        client.request("DELETE", "/files")
+    assert leader.stop() == 0
+    assert "DeleteBucket" in leader.log()
+    assert "DeleteBucket" in leader.output_path.read_text()

@@ -78,6 +78,8 @@ struct NodeAccessLog {
     func start() { writer.start() }
 
     func close() async {
+        // The requests that the engine has just ended need a moment to hand in their records.
+        try? await Task.sleep(for: .milliseconds(100))
         await writer.close(within: Self.closingDuration)
         let figures = writer.figures
         guard figures.droppedCount + figures.waitingCount > 0 else { return }

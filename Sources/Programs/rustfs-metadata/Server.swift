@@ -128,8 +128,13 @@ private struct Node: Service {
             let backend = Backend(
                 engine, front: front, configuration, masterSecrets: masterSecrets, loops: loops, metrics: server.metrics,
                 requests: server.requests, logger: logger)
-            try await ending(with: backend.close) {
-                try await serve(backend, on: loops, peers: try await startPeers())
+            let accessLog = NodeAccessLog(server, engine: engine)
+            try await ending(with: {
+                // This ends the writes that still wait for a quorum after their clients have left.
+                await backend.close()
+                await accessLog?.close()
+            }) {
+                try await serve(backend, on: loops, peers: try await startPeers(), accessLog: accessLog)
                 await leave()
             }
         }
@@ -156,7 +161,7 @@ private struct Node: Service {
 
     private func serve(
         _ backend: Backend<some ServedEngine, some ObjectEngine>, on loops: MultiThreadedEventLoopGroup,
-        peers: SocketAddress?
+        peers: SocketAddress?, accessLog: NodeAccessLog?
     ) async throws {
         let status = NodeStatus()
         let certificates = try NodeCertificates(configuration, peers: backend.coordinator.peerCertificates)
@@ -185,7 +190,6 @@ private struct Node: Service {
         certificates.s3?.keepRenewed(grpc?.server)
         certificates.admin?.keepRenewed(admin)
         certificates.admin?.keepRenewed(console)
-        let accessLog = NodeAccessLog(server, engine: backend.engine)
 
         try await ending(with: {
             status.setServing(false)
@@ -200,7 +204,6 @@ private struct Node: Service {
             _ = await grpcEnd
             await console?.stop(gracefully: .seconds(1))
             await admin.stop(gracefully: .seconds(1))
-            await accessLog?.close()
             impatience.cancel()
         }) {
             let adminAddresses = try await start(admin, "Admin")
