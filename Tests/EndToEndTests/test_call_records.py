@@ -86,6 +86,10 @@ def test_a_grpc_record_names_the_user_and_the_version(node):
         check(record, **name, version=version, interface="grpc", user="carol", access_key=node.keys[0], address="127.0.0.1")
         check(record, status=200, error=None, audit=None, broken_off=None)
         assert 5000 < record[direction] < 5500
+    marker = node.call("DeleteObject", **name)
+    check(marker, delete_marker="created")
+    check(node.call("DeleteObject", **name, version_id=marker["version"]), delete_marker="removed")
+    check(node.call("DeleteObject", **name, version_id=version), status=200, delete_marker=None)
 
 
 def test_swapped_keys_leave_no_secret_in_the_log(node):

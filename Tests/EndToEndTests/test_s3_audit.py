@@ -89,6 +89,34 @@ def test_a_bypass_is_audited_whether_it_works_or_not(node, ann, keys, vault):
     has(record(node, raw(node, "DELETE", f"/{vault}/k?versionId={version}", BYPASS, sign=False)), status=403, audit=None)
 
 
+def test_a_line_says_how_a_protection_changed(node, ann, vault):
+    def check(answer, **fields):
+        has(audited(node, answer), **fields)
+        assert "x-rustfs-audited-setting" not in answer["ResponseMetadata"]["HTTPHeaders"]
+
+    name, until = {"Bucket": vault, "Key": "k"}, "2090-01-01T00:00:00.000Z"
+    version = ann.put_object(**name)["VersionId"]
+    for status in ("ON", "OFF"):
+        check(ann.put_object_legal_hold(**name, LegalHold={"Status": status}), legal_hold=status, version=version)
+    for retention, text in [({"Mode": "GOVERNANCE", "RetainUntilDate": until}, f"GOVERNANCE until {until}"), ({}, "none")]:
+        check(ann.put_object_retention(**name, Retention=retention, BypassGovernanceRetention=True), retention=text)
+    for rule, text in [({"Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 30}}}, "COMPLIANCE for 30d"), ({}, "none")]:
+        configuration = {"ObjectLockEnabled": "Enabled", **rule}
+        check(ann.put_object_lock_configuration(Bucket=vault, ObjectLockConfiguration=configuration), default_retention=text)
+    ann.create_bucket(Bucket="unlocked")
+    for status in ("Enabled", "Suspended"):
+        check(ann.put_bucket_versioning(Bucket="unlocked", VersioningConfiguration={"Status": status}), versioning=status.lower())
+
+
+def test_a_record_tells_a_delete_marker_from_a_destroyed_version(node, ann, vault):
+    name = {"Bucket": vault, "Key": "k"}
+    version, marker = ann.put_object(**name)["VersionId"], ann.delete_object(**name)
+    has(record(node, marker), delete_marker="created", version=marker["VersionId"])
+    has(record(node, raw(node, "GET", f"/{vault}/k")), status=404, delete_marker=None)
+    has(record(node, ann.delete_object(**name, VersionId=marker["VersionId"])), delete_marker="removed")
+    has(record(node, ann.delete_object(**name, VersionId=version)), delete_marker=None, version=version)
+
+
 def test_a_batch_names_every_key_with_its_result(node, ann, vault):
     weak, strong = lock(ann, vault, "weak"), lock(ann, vault, "strong", "COMPLIANCE")
     names = [f"{number} %20?versionId={'x' * 900}" for number in range(20)]

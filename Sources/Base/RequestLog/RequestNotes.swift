@@ -24,6 +24,7 @@ package final class RequestNotes: Sendable {
         package var caller: (any Sendable)?
         package var subject: Subject?
         package var isAudited = false
+        package var deleteMarker: RequestRecord.MarkerChange?
     }
 
     /// Tells the client the id. `x-rustfs-request-id` is taken: clients choose that one, to make retries safe.
@@ -74,7 +75,7 @@ package final class RequestNotes: Sendable {
             let texts = [subject.bucket, subject.key, subject.version, subject.source].map { $0.isEmpty ? nil : $0 }
             (record.bucket, record.key, record.version, record.source) = (texts[0], texts[1], texts[2], texts[3])
         }
-        record.isAudited = known.isAudited
+        (record.isAudited, record.deleteMarker) = (known.isAudited, known.deleteMarker)
         if hub.wantsPhases(nanoseconds: duration) { record.phases = known.timing.phases(until: end) }
         return record
     }

@@ -40,6 +40,7 @@ extension RequestRecord {
         line.append(#","bucket":"#, bucket)
         line.append(#","key":"#, key, byteCountMax: Self.pathByteCountMax)
         line.append(#","version":"#, version)
+        if let deleteMarker { line.append(#","delete_marker":"#, deleteMarker.rawValue) }
         line.append(#","source":"#, source, byteCountMax: Self.pathByteCountMax)
         line.append(#","status":"#)
         line.append(UInt64(clamping: status))

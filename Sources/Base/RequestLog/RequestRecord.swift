@@ -7,6 +7,10 @@ package struct RequestRecord: Sendable {
         case s3, iam, sts, grpc, admin, console
     }
 
+    package enum MarkerChange: String, Sendable {
+        case created, removed
+    }
+
     package typealias Phase = PhaseTime
 
     package var interface: Interface
@@ -38,6 +42,8 @@ package struct RequestRecord: Sendable {
     package var isBrokenOff = false
     /// The request is meant to last, as a watch is, so it is never slow.
     package var isOpenEnded = false
+    /// Set if a deletion has acted on a delete marker.
+    package var deleteMarker: MarkerChange?
     /// Empty unless `RequestHub.wantsPhases`.
     package var phases: [Phase] = []
 

@@ -67,7 +67,10 @@ extension GRPCContext {
         switch response {
         case let read as RPCGetObjectResponse: version = read.object.versionID
         case let put as RPCPutObjectResponse: version = put.versionID
-        case let deleted as RPCDeleteObjectResponse: version = deleted.versionID
+        case let deleted as RPCDeleteObjectResponse:
+            version = deleted.versionID
+            guard deleted.isDeleteMarker else { break }
+            notes.withFacts { facts -> Void in facts.deleteMarker = facts.subject?.version == "" ? .created : .removed }
         case let renamed as RPCRenameObjectResponse: version = renamed.versionID
         case let object as RPCObject: version = object.versionID
         default: return

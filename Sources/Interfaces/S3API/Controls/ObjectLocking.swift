@@ -37,7 +37,8 @@ extension S3Operations {
         }
         guard let change else { throw .malformedXML }
         try await engine.write(change, for: request.facts)
-        return HTTPResponse(status: .ok, headers: [:])
+        let period = change.defaultRetention.map { "\($0.mode.name) for \($0.count)\($0.isInYears ? "y" : "d")" }
+        return HTTPResponse(status: .ok, headers: [:]).auditing("default_retention", period ?? "none")
     }
 
     /// Creates a bucket with versioning and object lock, in one transaction.
@@ -79,7 +80,8 @@ extension S3Operations {
             return ObjectLock(retention: try Retention(mode, until: until, now: now, name: "RetainUntilDate"))
         }
         guard let lock else { throw .malformedXML }
-        return try await set(.retention(lock.retention), seenAs: lock, request)
+        let text = lock.retention.map { "\($0.mode.name) until \(ISODate.text(milliseconds: $0.untilMilliseconds))" }
+        return try await set(.retention(lock.retention), seenAs: lock, request).auditing("retention", text ?? "none")
     }
 
     func putObjectLegalHold(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
@@ -91,6 +93,7 @@ extension S3Operations {
         }
         guard let hold else { throw .malformedXML }
         return try await set(.legalHold(isOn: hold == .on), seenAs: ObjectLock(legalHold: hold), request)
+            .auditing("legal_hold", hold == .on ? "ON" : "OFF")
     }
 
     /// Nil unless the request asks to bypass governance mode and its caller may. The header alone changes nothing.

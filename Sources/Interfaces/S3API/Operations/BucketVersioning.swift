@@ -25,7 +25,7 @@ extension S3Operations {
             of: request, root: "VersioningConfiguration", byteCountMax: 64 << 10, BucketVersioning.init)
         guard let versioning else { throw .malformedXML }
         try await engine.write(SetBucketVersioning(bucket: bucket, versioning: versioning), for: request.facts)
-        return HTTPResponse(status: .ok, headers: [:])
+        return HTTPResponse(status: .ok, headers: [:]).auditing("versioning", versioning == .enabled ? "enabled" : "suspended")
     }
 }
 

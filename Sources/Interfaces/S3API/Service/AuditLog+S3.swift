@@ -33,12 +33,19 @@ extension AuditLog {
             result = .failed(code: code)
             response.headers.remove(name: Self.refusedBatchHeader)
         }
-        write(report, result: result, version: response.headers.first(name: "x-amz-version-id"), by: engine)
+        var changed: Logger.Metadata = [:]
+        if let version = response.headers.first(name: "x-amz-version-id") { changed["version"] = .string(version) }
+        if let setting = response.headers.first(name: HTTPResponse.auditedSettingHeader) {
+            let name = setting.prefix { $0 != "=" }
+            changed[String(name)] = .string(String(setting.dropFirst(name.count + 1)))
+            response.headers.remove(name: HTTPResponse.auditedSettingHeader)
+        }
+        write(report, result: result, changed: changed, by: engine)
     }
 
     /// Writes the line of a request that its operation's rule has selected.
     @inline(never)
-    func write(_ report: RequestReport, result: AuditResult, version: String? = nil, by engine: some ObjectEngine) {
+    func write(_ report: RequestReport, result: AuditResult, changed: Logger.Metadata = [:], by engine: some ObjectEngine) {
         guard let facts = report.audited else { return }
         let weakRetention = facts.choosesRetention ? Self.weakRetention(of: facts, in: engine.bucketAtHand(facts.bucket)) : nil
         guard facts.isAuditedInAnyBucket || weakRetention != nil else { return }
@@ -47,7 +54,7 @@ extension AuditLog {
             "path": "\(Self.path(of: report.request))",
         ]
         if let weakRetention { more["retention"] = .string(weakRetention) }
-        if let version { more["version"] = .string(version) }
+        more.merge(changed) { $1 }
         if let source = report.source { more["source"] = .string(String(decoding: source.utf8.prefix(1200), as: UTF8.self)) }
         let operation = report.routed?.operation ?? facts.operation
         report.hasAuditLine = write("S3", action: operation.name, facts, requestID: report.requestID, result: result, more)
@@ -76,5 +83,17 @@ extension AuditLog {
         guard let query = try? S3Target(parsing: request.target).query else { return nil }
         if let signature = try? PresentedVersion2Signature(headers: headers, query: query) { return signature.accessKey }
         return (try? PresentedSignature(headers: headers, query: query, presignedSecondsMax: .max))?.scope.accessKey
+    }
+}
+
+extension HTTPResponse {
+    /// It is never sent: writing the audit line removes it.
+    fileprivate static let auditedSettingHeader = "x-rustfs-audited-setting"
+
+    /// Passes a protection's new state to the audit line. Only for operations that are always audited.
+    func auditing(_ field: String, _ value: String) -> HTTPResponse {
+        var response = self
+        response.headers.replaceOrAdd(name: Self.auditedSettingHeader, value: "\(field)=\(value)")
+        return response
     }
 }

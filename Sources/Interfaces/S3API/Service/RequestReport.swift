@@ -111,6 +111,11 @@ final class RequestReport: HTTPResponseObserver, @unchecked Sendable {
             record.key = String(decoding: subject.key, as: UTF8.self)
             record.version = response?.headers.first(name: "x-amz-version-id") ?? subject.version
             record.source = source
+            if case .deleteObject? = routed?.operation, errorCode == nil,
+                response?.headers.first(name: "x-amz-delete-marker") != nil
+            {
+                record.deleteMarker = subject.version == nil ? .created : .removed
+            }
         }
         (record.receivedByteCount, record.sentByteCount) = (transfer.receivedByteCount, transfer.sentByteCount)
         (record.isAudited, record.isBrokenOff) = (hasAuditLine, !transfer.isComplete)

@@ -14,6 +14,7 @@ struct TraceLine: Decodable {
     private let bucket: String?
     private let key: String?
     private let version: String?
+    private let deleteMarker: String?
     private let source: String?
     private let status: Int
     private let error: String?
@@ -33,7 +34,7 @@ struct TraceLine: Decodable {
         var words = [time, "[\(result.compactMap { $0 }.joined(separator: " "))]"]
         words.append(Self.word("\(interface).\(operation ?? "unknown")"))
         if let bucket { words.append(Self.word(key.map { "\(bucket)/\($0)" } ?? bucket)) }
-        var fields: [(String, String?)] = [("node", node), ("user", user), ("from", address)]
+        var fields: [(String, String?)] = [("node", node), ("user", user), ("from", address), ("delete_marker", deleteMarker)]
         if isVerbose {
             fields += [("request_id", requestId), ("account", account), ("access_key", accessKey)]
             fields += [("version", version), ("source", source)]
