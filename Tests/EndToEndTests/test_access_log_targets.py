@@ -207,3 +207,10 @@ def test_a_wrong_setting_is_refused_without_repeating_a_secret(own_server, tmp_p
     assert run.returncode == 78
     assert words in run.stderr
     assert SECRET not in run.stderr
+
+
+def test_a_target_in_place_of_its_section_gets_advice(own_server, tmp_path):
+    path = write_configuration(tmp_path / "short.yaml", "log:\n  access: stdout\n")
+    run = subprocess.run([own_server.command()[0], "--config", path, "--check-config"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert run.returncode == 78
+    assert "access: {target: stdout}" in run.stderr

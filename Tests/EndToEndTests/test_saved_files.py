@@ -118,6 +118,7 @@ def test_a_key_ends_at_a_time_in_any_spelling(admin):
     ("cluster status", "metadata status"), ("usr list", "user list"), ("user ls", "user list"), ("list policies", "policy list"),
     ("metadata rewind --to 1", "bucket rewind"), ("snapshot create", "metadata snapshot create"),
     ("metadata add_node", "metadata add-node"), ("users add carol", "user create"),
+    ("metadata snapshot verify backup.snap", "metadata snapshot inspect"), ("verify", "metadata verify"),
 ])
 def test_the_command_that_was_probably_meant(typed, meant):
     run = rustfs_admin(*typed.split(), "--endpoint", "http://127.0.0.1:1")

@@ -44,6 +44,7 @@ extension ServerConfiguration.Log {
 
 extension ServerConfiguration.Log.Access {
     fileprivate init(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
+        section.adviseIfMalformed("put the destination under 'target', as in 'access: {target: stdout}'")
         target = section.value("target", .target, default: .off, environment: "RUSTFS_LOG_ACCESS_TARGET").value
         bufferBytes = section.value("buffer_bytes", .integer(64 << 10...1 << 30), default: 16 << 20).value
         let tokenFile = section.optional(

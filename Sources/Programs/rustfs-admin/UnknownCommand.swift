@@ -8,7 +8,7 @@ struct UnknownCommand {
         "ls": ["list"], "add": ["create"], "new": ["create"], "make": ["create"], "rm": ["delete"], "del": ["delete"],
         "remove": ["delete"], "get": ["show"], "describe": ["show"], "info": ["show", "status"], "health": ["status"],
         "cluster": ["metadata"], "backup": ["snapshot"], "accesskey": ["key"], "svcacct": ["key"], "mirror": ["migrate"],
-        "ilm": ["lifecycle"],
+        "ilm": ["lifecycle"], "verify": ["inspect"],
     ]
     /// The longest command has as many.
     private static let wordCountMax = 3
