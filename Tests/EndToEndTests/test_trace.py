@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 import pytest
+import requests
 from support.admin import ADMIN_BINARY, ask, rustfs_admin
 from support.cluster import ENVIRONMENT, Cluster, wait_until
 
@@ -88,6 +89,19 @@ def test_filters(node, trace, options, keys):
     for key in keys.split():
         tracer.wait_for(f'"key":"{key}"')
     assert [json.loads(line)["key"] for line in tracer.stop()] == keys.split()
+
+
+def test_the_json_flag_and_the_gauge(node, trace):
+    def count():
+        page = requests.get(f"http://127.0.0.1:{node.admin_port}/metrics", headers={"Authorization": f"Bearer {TOKEN}"}, timeout=60)
+        return float(re.search(r"^rustfs_metadata_active_traces (.+)", page.text, re.MULTILINE)[1])
+
+    tracer = trace([node], "--json")
+    wait_until(lambda: count() == 1, 60, tracer.text)
+    node.client().request("GET", "/files/counted")
+    tracer.wait_for('"key":"counted"')
+    tracer.stop()
+    wait_until(lambda: count() == 0, 60, tracer.text)
 
 
 def test_text_is_escaped_and_the_trace_is_audited_but_not_shown(node, trace):

@@ -318,7 +318,9 @@ extension Node {
         observed.observations.loaded = server.loaded
         observed.observations.recentRequests = { history.recent }
         observed.observations.isMasterKeyMissing = { backend.s3Handler.iam.isMasterKeyMissing }
-        observed.observations.traces = Traces(server.requests, logger: logger)
+        let traces = Traces(server.requests, logger: logger)
+        observed.observations.traces = traces
+        server.metrics.registerCollector { [.gauge("active_traces", "Traces that watch this node.", traces.count)] }
         let node = observed
         server.metrics.registerCollector { await node.samples() }
         server.metrics.registerCollector { node.workerSamples() + node.disks.samples }

@@ -34,6 +34,8 @@ package final class Traces: Sendable {
         (self.hub, self.logger, self.patience) = (hub, logger, patience)
     }
 
+    package var count: Int { entries.withLock { $0.count } }
+
     package func answer(_ call: Call, on node: UInt64) -> TraceDocument.Batch {
         var key = call
         (key.poll.nodes, key.poll.skip, key.poll.stop) = (nil, nil, nil)

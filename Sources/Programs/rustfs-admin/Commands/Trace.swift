@@ -50,6 +50,9 @@ struct Trace: AdminCommand {
     @Flag(name: .shortAndLong, help: "Add the request id, the account, the access key id, the version and a copy's source.")
     var verbose = false
 
+    @Flag(help: "The same as --output json.")
+    var json = false
+
     func validate() throws {
         if all, !interface.isEmpty { throw ValidationError("--all and --interface are mutually exclusive.") }
         if operation.contains(where: { $0.contains("*") }) || bucket?.name.contains("*") == true {
@@ -58,7 +61,7 @@ struct Trace: AdminCommand {
     }
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        let output = TraceOutput(connection.output == .json ? .json : verbose ? .verbose : .text)
+        let output = TraceOutput(json || connection.output == .json ? .json : verbose ? .verbose : .text)
         let (poll, seconds) = (try makePoll(), connection.timeout)
         if poll.prefix?.contains("*") == true { output.warn("The * in the prefix is not a wildcard: it matches only a *.") }
         do {
