@@ -162,10 +162,11 @@ def test_the_audit_reads_a_request_as_its_handler_does(node, ann, keys, vault):
             return record(node, request_id=connection.recv(4096).split(b"x-amz-request-id: ")[1][:16].decode())
 
     name = "X-Amz-Bypass-Governance-Retention"
-    for query, values, works in [(f"&{name}=True", [], True), ("", ["TRUE"], True), ("", ["true", "false"], True), ("", ["false", "true"], None)]:
+    for query, values, works in [(f"&{name}=True", [], True), ("", ["TRUE"], True), ("", ["true", "false"], None), ("", ["false", "true"], None)]:
         found = send("DELETE", f"k?versionId={lock(ann, vault, 'k')}{query}", *((name, value) for value in values))
         has(found, user="ann", status=204 if works else 403, audit=works)
-    for request in [("k?X-Amz-Acl=public-read",), ("k", ("X-AMZ-ACL", "public-read"), ("X-AMZ-ACL", "private"))]:
+    has(send("PUT", "k", ("x-amz-acl", "private"), ("x-amz-acl", "public-read")), status=400)
+    for request in [("k?X-Amz-Acl=public-read",), ("k", ("X-AMZ-ACL", "public-read"))]:
         has(send("PUT", *request), status=200, audit=True)
         assert raw(node, "GET", f"/{vault}/k", sign=False).status == 200
 

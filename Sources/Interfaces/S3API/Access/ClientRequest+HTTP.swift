@@ -44,7 +44,7 @@ extension ClientRequest {
             case 32 where ASCIICase.equal(name, "x-amz-bucket-object-lock-enabled"):
                 enablesLock = ASCIICase.equal(value, "true")
             case 33 where ASCIICase.equal(name, "x-amz-bypass-governance-retention"):
-                bypassesGovernance = ASCIICase.equal(headers.first(name: name) ?? value, "true")
+                if ASCIICase.equal(value, "true") { bypassesGovernance = true }
             case _ where ASCIICase.hasPrefix(name, "x-amz-"):
                 if ASCIICase.hasPrefix(name, "x-amz-server-side-encryption") || ASCIICase.hasPrefix(name, "x-amz-object-lock-")
                     || ASCIICase.equal(name, "x-amz-rustfs-last-modified")
