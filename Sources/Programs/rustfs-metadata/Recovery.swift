@@ -4,6 +4,7 @@ import NIOPosix
 import Replication
 import ServiceLifecycle
 import Synchronization
+import Telemetry
 
 /// Why an engine takes no more writes, and what helps.
 struct EngineStop: Sendable {
@@ -98,7 +99,10 @@ final class Recovery: Sendable {
         Task { [self] in
             try? await Task.sleep(for: Self.closingDurationMax)
             logger.error("The stores did not close in time")
-            if Task.isShuttingDownGracefully { _exit(1) }
+            if Task.isShuttingDownGracefully {
+                LogBacklog.standardError.flush()
+                _exit(1)
+            }
             restart.execute()
         }
     }

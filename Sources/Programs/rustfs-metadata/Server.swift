@@ -300,6 +300,7 @@ private struct Node: Service {
     private func endAtSecondSignal() async {
         for await signal in await UnixSignalsSequence(trapping: .sigterm, .sigint) {
             logger.warning("Received a second signal: exiting without waiting for requests", metadata: ["signal": "\(signal)"])
+            LogBacklog.standardError.flush(within: .milliseconds(500))
             _exit(1)
         }
     }
