@@ -60,7 +60,13 @@ extension S3Operations {
             throw S3Error(error, for: request.facts)
         }
         let refusal = await record(list, outcomes: outcomes, refusals: refusals, request)
-        var response = try await answer(list, outcomes: outcomes, refusals: refusals, request)
+        var response: HTTPResponse
+        do throws(S3Error) { response = try await answer(list, outcomes: outcomes, refusals: refusals, request) } catch {
+            // A server that is stopping cannot write a long response, but the objects are gone.
+            var failure = error
+            failure.isOutcomeUnknown = refusal == nil
+            throw failure
+        }
         if let refusal { response.headers.replaceOrAdd(name: AuditLog.refusedBatchHeader, value: refusal) }
         return response
     }
