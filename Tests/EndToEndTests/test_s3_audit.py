@@ -3,6 +3,7 @@
 import collections
 import datetime
 import json
+import select
 import signal
 import urllib.parse
 import uuid
@@ -126,7 +127,7 @@ def test_a_batch_names_every_key_with_its_result(node, ann, vault):
     has(audited(node, answer, "S3 deletion failed"), objects=f"strong?versionId={strong}", result="AccessDenied")
     lists = [line["objects"] for line in lines(node, answer, "S3 objects deleted")]
     assert [urllib.parse.unquote(item) for item in " ".join(lists).split(" ")] == [f"weak?versionId={weak}", *names]
-    assert max(map(len, lists)) < 8192
+    assert max(len(line) for _, line in list(node.lines) if id_of(answer) in line) < select.PIPE_BUF
 
 
 def test_grants_tags_and_protections_are_audited_and_plain_requests_are_not(node, ann, vault):

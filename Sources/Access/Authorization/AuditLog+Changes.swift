@@ -56,8 +56,9 @@ extension AuditLog {
         }
     }
 
-    /// A list of keys continues on a new line after this many bytes, because Docker splits lines at 16 KiB.
-    private static let listByteCount = 4 << 10
+    /// A list of keys continues on a new line after this many bytes. With one more key and the other fields, a line then
+    /// normally fits into `PIPE_BUF`, so it is written at once and is never mixed with those of the access log.
+    private static let listByteCount = 2 << 10
     /// No valid key or name is longer.
     private static let valueByteCountMax = 1024
 
