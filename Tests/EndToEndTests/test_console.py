@@ -343,7 +343,7 @@ def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node,
     console.sees("Create user")
     assert make_client(node, service="iam").list_users()["Users"] == []
     console.follow("Operations", "Audit trail")
-    console.sees("UserName=dana", console.row("DeleteUser"))
+    console.sees("UserName=dana", console.row("DeleteUser").filter(has_text="result: done"))
     console.inspect("audit")
 
 
