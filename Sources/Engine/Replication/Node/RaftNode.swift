@@ -337,7 +337,6 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             }
             // Peers do not wait for what is applied here.
             transport.flush()
-            backlog.committed(upTo: replica.local.core.commit.rawValue, at: NIODeadline.now().uptimeNanoseconds)
         } while applyCommitted()
         applyingSince.store(backlog.since, ordering: .relaxed)
         version.store(replica.local.version.rawValue, ordering: .relaxed)
@@ -357,6 +356,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         guard let first = committed.first else { return false }
         let entries = committed
         committed = []
+        backlog.committed(upTo: entries[entries.count - 1].index.rawValue, at: NIODeadline.now().uptimeNanoseconds)
         guard first.index == replica.local.applied.next, let report = applier.applyAtOnce(entries) else {
             applier.submit(.apply(entries))
             return false
