@@ -32,19 +32,19 @@ final class RequestReport: HTTPResponseObserver, @unchecked Sendable {
     let request: HTTPRequest
     let requestID: String
     private let destination: Destination
-    var timing: RequestTiming
-    var interface = RequestRecord.Interface.s3
-    var routed: RoutedOperation?
+    @safe @exclusivity(unchecked) var timing: RequestTiming
+    @safe @exclusivity(unchecked) var interface = RequestRecord.Interface.s3
+    @safe @exclusivity(unchecked) var routed: RoutedOperation?
     /// For a request that is no operation of S3. It never comes from the client.
-    var name: String?
+    @safe @exclusivity(unchecked) var name: String?
     /// Nil: the request's target is all there is to go by.
-    var subject: Subject?
+    @safe @exclusivity(unchecked) var subject: Subject?
     /// Set if the operation's rule asks for an audit line.
     private(set) var audited: ClientRequest?
     /// Cheaper to read than `audited`.
     @safe @exclusivity(unchecked) private(set) var isAudited = false
-    var hasAuditLine = false
-    var errorCode: String?
+    @safe @exclusivity(unchecked) var hasAuditLine = false
+    @safe @exclusivity(unchecked) var errorCode: String?
     private var unverifiedKey: String?
     @safe @exclusivity(unchecked) private var hasEnded = false
 

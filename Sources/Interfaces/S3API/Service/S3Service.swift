@@ -65,20 +65,21 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     package func reply(to request: HTTPRequest) -> HTTPReply {
-        dispatch(RequestReport(request, requestID: requestIDs.next(), to: reports))
+        dispatch(RequestReport(request, requestID: requestIDs.next(), to: reports), request)
     }
 
     /// For a request that the console has signed on behalf of its user.
     package func reply(toConsole request: HTTPRequest) -> HTTPReply {
         let report = RequestReport(request, requestID: requestIDs.next(), to: reports)
         report.interface = .console
-        return dispatch(report)
+        return dispatch(report, request)
     }
 
+    /// The request is passed beside its report, because each read of `report.request` can copy it.
     @inline(__always)
-    private func dispatch(_ report: RequestReport) -> HTTPReply {
+    private func dispatch(_ report: RequestReport, _ request: HTTPRequest) -> HTTPReply {
         let call = S3Call(report)
-        if isIAMCall(report.request) {
+        if isIAMCall(request) {
             return .later { [self, begin = call.begin] in
                 let clock = report.timing.clock()
                 var response = await clock.run { await answerIAM(report) }
@@ -88,13 +89,13 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 return response
             }
         }
-        if report.request.method == .OPTIONS {
+        if request.method == .OPTIONS {
             report.name = "Preflight"
             return .later { [self] in
                 await response(call) { () async throws(S3Error) in try await preflight(report.request) }
             }
         }
-        guard let origin = report.request.headers.first(name: "origin") else { return reply(to: consume call) }
+        guard let origin = request.headers.first(name: "origin") else { return reply(to: consume call, request) }
         return .promised { [self, call] promise in
             Task {
                 var call = call
@@ -105,9 +106,11 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
-    private func reply(to call: consuming S3Call) -> HTTPReply {
+    private func reply(to call: S3Call) -> HTTPReply { reply(to: call, call.request) }
+
+    private func reply(to call: consuming S3Call, _ request: HTTPRequest) -> HTTPReply {
         var call = consume call
-        if let target = target(ofForm: call.request) {
+        if let target = target(ofForm: request) {
             call.report.routed = RoutedOperation(.postObject)
             return .later { [self, call] in
                 await response(call) { () async throws(S3Error) in
@@ -117,12 +120,12 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
         do throws(S3Error) {
             let admitted = try AdmittedRequest(
-                call.request, requestID: call.requestID, configuration: configuration, verifier: verifier,
+                request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.report.routed
             )
             call.report.admit(admitted.request.facts)
             let account = admitted.request.facts.identity.owner.canonicalID
-            if !call.hasRoom, call.request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
+            if !call.hasRoom, request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
             if let gate = authority.gate {
                 let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
                 call.work = admitted.request.facts.timedWork(byteCount: byteCount)
@@ -210,7 +213,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     private func reply(to admitted: consuming AdmittedRequest, _ call: S3Call) throws(S3Error) -> HTTPReply {
-        let (body, eventLoop) = (call.request.body, call.request.eventLoop)
+        let (body, eventLoop) = (call.report.request.body, call.report.request.eventLoop)
         var right = operations.access.rightAtHand(of: admitted.request.facts)
         // The body may take longer than the access records stay as they are.
         if case .streamed = body, right?.access != nil { right = nil }
@@ -505,7 +508,7 @@ private struct S3Call: Sendable {
     var requestID: String { report.requestID }
     /// Nil: the request names none.
     var routed: RoutedOperation? { report.routed }
-    var hasWholeBody: Bool { if case .collected = request.body { true } else { false } }
+    var hasWholeBody: Bool { if case .collected = report.request.body { true } else { false } }
 
     /// A write with a streamed body is timed from the body's end instead.
     func endTurn(isTimed: Bool) { turn?.end(after: isTimed && (work == .read || hasWholeBody) ? work : nil) }
