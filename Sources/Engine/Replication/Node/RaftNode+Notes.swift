@@ -86,7 +86,7 @@ extension RaftNode {
         case .refused(let refusal): metadata["outcome"] = "refused: \(refusal)"
         case .unknown(let doubt): metadata["outcome"] = "unknown: \(doubt)"
         }
-        // The source makes it an audit line. The library does not link Telemetry, which has `Logger.audit`.
+        // The source makes it an audit line. This module does not import Telemetry, which has `Logger.audit`.
         logger.notice("administration", metadata: metadata, source: "audit")
     }
 
