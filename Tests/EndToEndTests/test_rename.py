@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import datetime
+import json
 import os
 import threading
 import types
@@ -278,3 +279,17 @@ def test_the_longest_key_can_follow_the_name_of_its_bucket(s3, bucket):
     s3.put_object(Bucket=bucket, Key="k" * 1024, Body=b"")
     s3.rename_object(Bucket=bucket, Key="short", RenameSource=f"/{bucket}/{'k' * 1024}")
     assert keys(s3, bucket) == ["short"]
+
+
+def test_a_policy_against_overwrites_allows_conditional_renames(store, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="a/k", Body=b"text")
+    condition = {"Null": {"s3:if-none-match": "true"}, "Bool": {"s3:ObjectCreationOperation": "true"}}
+    rule = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{bucket}/*", "Condition": condition}
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [rule]}))
+    assert denied(lambda: s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k"))
+    s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k", DestinationIfNoneMatch="*")
+    assert failure(lambda: store.RenameObject(bucket=bucket, key="b/k", new_key="c/k"))[1] == "AccessDenied"
+    store.RenameObject(bucket=bucket, key="b/k", new_key="c/k", new_key_conditions={"if_absent": True})
+    assert failure(lambda: store.RenamePrefix(bucket=bucket, prefix="c/", new_prefix="d/"))[1] == "AccessDenied"
+    store.RenamePrefix(bucket=bucket, prefix="c/", new_prefix="d/", if_absent=True)
+    assert keys(s3, bucket) == ["d/k"]

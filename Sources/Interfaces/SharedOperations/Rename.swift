@@ -186,7 +186,10 @@ extension ObjectOperations {
         (part.operation, part.key, part.versionText) = (operation, key, nil)
         // A write sees those before it, whatever reads ask for.
         part.read.consistency = .linearizable
-        (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
+        // The conditions are about the write at the new key, and a policy may require them there.
+        if operation != .renameObject {
+            (part.ifMatch, part.ifNoneMatch, part.ifRevision, part.hasOtherPreconditions) = ([], [], nil, false)
+        }
         var right = if let atHand = await access.localRight(of: part) { atHand } else { try await access.right(of: part) }
         if request.right?.grounds != nil { right.access = nil }
         // A part that publishes the object also rests on the account's public access block.

@@ -21,6 +21,7 @@ extension ObjectOperations {
         let objects = try await renamedObjects(prefix, request)
         var renaming = request
         renaming.operation = .renameObject
+        if isExclusive { renaming.ifNoneMatch = ["*"] }
         var bucket = try renaming.bucketReference()
         var changes: [MetadataChange] = []
         for (place, object) in objects.enumerated() {
