@@ -346,3 +346,13 @@ def test_ciphertext_of_another_object_is_detected(own_server):
             replace_content(path, content)
     assert raw(own_server, "GET", "/swapped/plain-a").body == b"b" * 3 * BLOCK
     assert raw(own_server, "GET", "/swapped/s3-a").code == "InternalError"
+
+
+@pytest.mark.parametrize("kind", ["plain", "s3", "kms"])
+def test_a_part_may_repeat_the_encryption_of_its_upload_but_not_change_it(node, s3, bucket, kind):
+    s3.put_object(Bucket=bucket, Key="source", Body=b"text")
+    upload = s3.create_multipart_upload(Bucket=bucket, Key="k", **WRITING[kind])["UploadId"]
+    target = f"/{bucket}/k?partNumber=1&uploadId={upload}"
+    for source in ({}, {"x-amz-copy-source": f"{bucket}/source"}):
+        for headers in (HEADERS["s3"], HEADERS["kms"], HEADERS["kms"] | {f"{SSE}-aws-kms-key-id": "other"}):
+            assert raw(node, "PUT", target, headers | source).status == (200 if headers == HEADERS[kind] else 400)

@@ -84,7 +84,7 @@ def test_an_invalid_lock_stores_nothing(server, s3, locked):
     for options in (lock(days=-1), lock("compliance"), {"ObjectLockMode": "COMPLIANCE"}, {"ObjectLockLegalHoldStatus": "on"}):
         assert error_of(functools.partial(put, s3, locked, **options))[:2] == (400, "InvalidArgument"), options
     headers = {"x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": after(1).isoformat()}
-    assert b"Content-MD5" in raw(server, "PUT", f"/{locked}/k", headers).body
+    assert b"Content-MD5" in raw(server, "PUT", f"/{locked}/k", headers, payload_hash="UNSIGNED-PAYLOAD").body
     assert raw(server, "PUT", f"/{locked}/k", {"x-amz-object-lock-event-hold": "ON"}).code == "NotImplemented"
     assert "Versions" not in s3.list_object_versions(Bucket=locked)
 
@@ -194,3 +194,10 @@ def test_a_header_does_not_hide_the_document_from_policies(server, s3, locked):
     for hold, status in ((b"ON", 200), (b"OFF", 403)):
         body = b"<LegalHold><Status>%b</Status></LegalHold>" % hold
         assert raw(server, "PUT", f"/{locked}/k?legal-hold", {"x-amz-object-lock-legal-hold": "ON"}, body, "bob").status == status
+
+
+def test_a_signed_payload_is_enough_for_a_retention(server, s3, locked):
+    headers = {"x-amz-object-lock-mode": "GOVERNANCE", "x-amz-object-lock-retain-until-date": after(1).isoformat()}
+    assert raw(server, "PUT", f"/{locked}/k", headers, b"text", payload_hash="0" * 64).code == "XAmzContentSHA256Mismatch"
+    assert raw(server, "PUT", f"/{locked}/k", headers, b"text").status == 200
+    assert s3.head_object(Bucket=locked, Key="k")["ObjectLockMode"] == "GOVERNANCE"

@@ -55,7 +55,7 @@ extension HTTPRequestHeadFields {
             switch name.utf8.count {
             case 4 where name.equalsIgnoringCase("host"):
                 hostCount += 1
-            case 6 where name.equalsIgnoringCase("expect"):
+            case 6 where name.equalsIgnoringCase("expect") && !value.isEmpty:
                 expectation =
                     expectation == .none && value.equalsIgnoringCase("100-continue") ? .interimResponse : .unsupported
             case 7 where name.equalsIgnoringCase("upgrade"):

@@ -19,7 +19,7 @@ extension S3Operations {
         // Some clients send this to every bucket.
         if lock.legalHold == .off, engine.bucketAtHand(request.bucket)?.controls.hasLock != true { lock.legalHold = .unset }
         if lock.retention != nil, request.operation == .putObject, !request.facts.origin.isForm,
-            !Self.hasIntegrityHeader(request.headers)
+            !Self.hasIntegrityHeader(request.headers), !request.facts.origin.contentHash.coversBody
         {
             throw .invalidRequest(
                 "Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters")
@@ -69,6 +69,16 @@ extension S3Operations {
         }
         if let hold = protection.lock.legalHold.name, try access.allows(.getObjectLegalHold, on: info, by: request.facts) {
             response.headers.add(name: "x-amz-object-lock-legal-hold", value: hold)
+        }
+    }
+}
+
+extension ContentHash {
+    fileprivate var coversBody: Bool {
+        switch self {
+        case .unsigned: false
+        case .sha256: true
+        case .chunked(let isSigned, _): isSigned
         }
     }
 }

@@ -35,7 +35,22 @@ extension S3Operations {
         return wanted
     }
 
-    /// The key of a request that reads an object or adds a part, and so cannot choose an encryption.
+    /// The key of a request that adds a part. It may repeat the encryption headers of its upload, as OpenDAL does, but not change them.
+    func partKey(_ request: S3Request) async throws(S3Error) -> SymmetricKey? {
+        guard request.facts.mentionsProtection else { return nil }
+        guard let name = request.headers.first(name: EncryptionHeaders.algorithm), let wanted = try requestedEncryption(request)
+        else { return try readingKey(request) }
+        let upload = try await objects.startedUpload(try request.facts.uploadReference(), request.facts)
+        guard let actual = upload.protection?.encryption, actual.kind == wanted.kind,
+            wanted.keyID.isEmpty || wanted.keyID == actual.keyID, wanted.context.isEmpty || wanted.context == actual.context
+        else {
+            throw .invalidArgument(
+                "The encryption of a part must be that of its upload.", name: EncryptionHeaders.algorithm, value: name)
+        }
+        return nil
+    }
+
+    /// The key of a request that reads an object, and so cannot choose an encryption.
     func readingKey(_ request: borrowing S3Request) throws(S3Error) -> SymmetricKey? {
         guard request.facts.mentionsProtection else { return nil }
         for name in [EncryptionHeaders.algorithm, EncryptionHeaders.keyID] {

@@ -8,7 +8,7 @@ extension S3Operations {
     /// UploadPart.
     package func uploadPart(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let (part, upload) = try await objects.storePart(
-            try request.requiredPartNumber(), try request.bodyToStore(), customerKey: try readingKey(request), request.facts)
+            try request.requiredPartNumber(), try request.bodyToStore(), customerKey: try await partKey(request), request.facts)
         var headers: HTTPResponseHeaders = ["ETag": part.etag.quoted]
         headers.addChecksum(ofPart: part.checksum, in: upload.checksumKind ?? .fullObject)
         headers.add(upload.protection?.encryption, answering: request.headers)

@@ -19,7 +19,7 @@ extension S3Operations {
         let wantedRange = try CopySourceRange(request.headers)
         let started = try await objects.startedUpload(upload, request.facts)
         let cipher = try await objects.cipher(
-            for: started.protection?.encryption, customerKey: try readingKey(request), isUpload: true)
+            for: started.protection?.encryption, customerKey: try await partKey(request), isUpload: true)
 
         let (info, reader, reading) = try await openSource(source, request)
         try Self.checkSourceConditions(info, request)
