@@ -6,3 +6,29 @@ from support.clients import error_of, raw
 
 def test_an_empty_expect_header_expects_nothing(server, bucket):
     assert raw(server, "PUT", f"/{bucket}/k", {"Expect": ""}, b"text").status == 200
+
+
+@pytest.mark.parametrize("versioned", [False, True])
+def test_a_deletion_by_size_or_time_can_be_repeated(s3, bucket, versioned):
+    if versioned:
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    where = {"Bucket": bucket, "Key": "k"}
+    s3.put_object(**where, Body=b"text")
+    head = s3.head_object(**where)
+    assert error_of(lambda: s3.delete_object(**where, IfMatchSize=5))[0] == 412
+    for condition in ({"IfMatchSize": 4}, {"IfMatchSize": 4}, {"IfMatchLastModifiedTime": head["LastModified"]}):
+        s3.delete_object(**where, **condition)
+    assert s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "k", "Size": 4}]})["Deleted"] == [{"Key": "k"}]
+    assert error_of(lambda: s3.delete_object(**where, IfMatchSize=4, IfMatch=head["ETag"]))[0] == 404
+    assert len(s3.list_object_versions(Bucket=bucket).get("DeleteMarkers", [])) == versioned
+
+
+def test_a_write_while_versioning_is_suspended_names_no_version(s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Suspended"})
+    where = {"Bucket": bucket, "Key": "k"}
+    upload = where | {"UploadId": s3.create_multipart_upload(**where)["UploadId"]}
+    parts = [{"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1)["ETag"]}]
+    assert "VersionId" not in s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+    assert "VersionId" not in s3.put_object(**where)
+    assert "VersionId" not in s3.copy_object(Bucket=bucket, Key="copy", CopySource=where)
+    assert s3.head_object(**where)["VersionId"] == "null"

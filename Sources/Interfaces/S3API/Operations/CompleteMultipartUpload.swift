@@ -60,7 +60,7 @@ extension S3Operations {
 
     private static func answer(_ result: PutObjectResult, partCount: Int, _ request: S3Request) -> HTTPResponse {
         var headers = HTTPResponseHeaders.xml
-        headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.addVersion(madeBy: result)
         headers.add(revision: result.revision)
         var document = XMLWriter(root: "CompleteMultipartUploadResult")
         document.element("Location", request.objectAddress)

@@ -156,7 +156,7 @@ extension S3Operations {
 
     private static func answer(_ result: PutObjectResult, source: ObjectInfo) -> HTTPResponse {
         var headers = HTTPResponseHeaders.xml
-        headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.addVersion(madeBy: result)
         headers.add(revision: result.revision)
         headers.addCopySource(source)
         var document = XMLWriter(root: "CopyObjectResult")

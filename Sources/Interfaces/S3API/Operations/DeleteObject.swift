@@ -11,11 +11,24 @@ extension S3Operations {
         }
         target.conditions.ifRevision = request.facts.ifRevision
         if target.versionID != nil { target.release = try governanceBypass(request.headers, by: request.facts) }
-        let result = try await engine.write(target, consistency: request.facts.write, for: request.facts)
+        let result: DeleteObjectResult
+        do throws(S3Error) {
+            result = try await engine.write(target, consistency: request.facts.write, for: request.facts)
+        } catch {
+            guard error.code == "NoSuchKey", target.acceptsAbsence else { throw error }
+            return HTTPResponse(status: .noContent, headers: HTTPResponseHeaders())
+        }
         var headers = HTTPResponseHeaders()
         if result.isDeleteMarker { headers.add(name: "x-amz-delete-marker", value: "true") }
         headers.add("x-amz-version-id", ifPresent: result.versionID?.text)
         headers.add(revision: result.revision)
         return HTTPResponse(status: .noContent, headers: headers)
+    }
+}
+
+extension DeleteObject {
+    /// Conditions on the size and the time hold for a missing object, so that such a deletion can be repeated. `If-Match` does not.
+    var acceptsAbsence: Bool {
+        conditions.ifMatch.isEmpty && (conditions.ifMatchSize != nil || conditions.ifMatchLastModifiedMilliseconds != nil)
     }
 }

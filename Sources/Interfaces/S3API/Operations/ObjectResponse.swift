@@ -66,6 +66,11 @@ extension HTTPResponseHeaders {
         }
     }
 
+    /// A write while versioning is suspended names no version, because the next write replaces it.
+    mutating func addVersion(madeBy result: borrowing PutObjectResult) {
+        if case .enabled = result.bucketVersioning { addVersion(result.versionID, .enabled) }
+    }
+
     /// - Parameter partCount: parts of the object, for the `-N` of a composite checksum.
     mutating func addChecksum(_ checksum: ObjectChecksum?, partCount: Int) {
         guard let checksum else { return }
@@ -84,7 +89,7 @@ extension HTTPResponseHeaders {
     init(_ result: PutObjectResult) {
         self.init()
         add(result.etag)
-        addVersion(result.versionID, result.bucketVersioning)
+        addVersion(madeBy: result)
         add(revision: result.revision)
         addChecksum(result.checksum, partCount: Int(result.etag.partCount))
     }

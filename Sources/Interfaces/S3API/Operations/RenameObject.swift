@@ -18,7 +18,7 @@ extension S3Operations {
             }
         }
         var headers = HTTPResponseHeaders()
-        headers.addVersion(result.versionID, result.bucketVersioning)
+        headers.addVersion(madeBy: result)
         headers.add(revision: result.revision)
         return HTTPResponse(status: .ok, headers: headers)
     }
