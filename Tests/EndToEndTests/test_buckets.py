@@ -89,7 +89,7 @@ def test_expected_owner(s3, bucket):
 
 def test_what_we_lack_says_so_by_name(server, s3, bucket):
     for call in (
-        lambda: s3.restore_object(Bucket=bucket, Key="k", RestoreRequest={}),
+        lambda: s3.restore_object(Bucket=bucket, Key="k", RestoreRequest={"Type": "SELECT"}),
         lambda: s3.get_object_torrent(Bucket=bucket, Key="k"),
     ):
         status, code, response = error_of(call)

@@ -32,3 +32,18 @@ def test_a_write_while_versioning_is_suspended_names_no_version(s3, bucket):
     assert "VersionId" not in s3.put_object(**where)
     assert "VersionId" not in s3.copy_object(Bucket=bucket, Key="copy", CopySource=where)
     assert s3.head_object(**where)["VersionId"] == "null"
+
+
+def test_an_archived_object_is_restored_at_once(server, s3, bucket):
+    def restore(key):
+        return s3.restore_object(Bucket=bucket, Key=key, RestoreRequest={"Days": 2})["ResponseMetadata"]["HTTPStatusCode"]
+
+    for name in ("GLACIER", "DEEP_ARCHIVE", "GLACIER_IR"):
+        s3.put_object(Bucket=bucket, Key=name, StorageClass=name)
+    for name in ("GLACIER", "DEEP_ARCHIVE"):
+        assert restore(name) == 200
+        assert s3.head_object(Bucket=bucket, Key=name)["Restore"].startswith('ongoing-request="false", expiry-date=')
+    assert "Restore" not in s3.head_object(Bucket=bucket, Key="GLACIER_IR")
+    assert error_of(lambda: restore("GLACIER_IR"))[:2] == (403, "InvalidObjectState")
+    assert error_of(lambda: restore("missing"))[:2] == (404, "NoSuchKey")
+    assert raw(server, "POST", f"/{bucket}/GLACIER?restore", sign=False).code == "AccessDenied"

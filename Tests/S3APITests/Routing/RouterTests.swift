@@ -59,7 +59,7 @@ struct RouterTests {
         "What is missing is known by its name",
         arguments: [
             (.PUT, "/b?website", "PutBucketWebsite"), (.GET, "/b/k?torrent", "GetObjectTorrent"),
-            (.POST, "/b/k?select&select-type=2", "SelectObjectContent"), (.POST, "/b/k?restore", "RestoreObject"),
+            (.POST, "/b/k?select&select-type=2", "SelectObjectContent"),
             (.PUT, "/b?intelligent-tiering&id=1", "PutBucketIntelligentTieringConfiguration"),
             (.GET, "/b?session", "CreateSession"), (.DELETE, "/b/k?future", "UnknownSubresource"),
             (.PUT, "/b/k?future=&name=a", "UnknownSubresource"),

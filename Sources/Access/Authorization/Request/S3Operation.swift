@@ -15,7 +15,7 @@ package enum S3Operation: Sendable, CaseIterable {
     case getBucketLifecycle, putBucketLifecycle, deleteBucketLifecycle
     case getBucketEncryption, putBucketEncryption, deleteBucketEncryption
     case getObjectLockConfiguration, putObjectLockConfiguration
-    case getObjectRetention, putObjectRetention, getObjectLegalHold, putObjectLegalHold
+    case getObjectRetention, putObjectRetention, getObjectLegalHold, putObjectLegalHold, restoreObject
     case getBucketNotification, putBucketNotification
     /// MinIO's. Without a bucket it listens to all of the caller's account.
     case listenBucketNotification
@@ -207,6 +207,8 @@ package enum S3Operation: Sendable, CaseIterable {
             Row(
                 "RenameObject", .object(.put, "renameObject"), .putObject, body: .none, audit: .never,
                 traits: [.comparesTag, .createsObject, .learnsProtection])
+        case .restoreObject:
+            Row("RestoreObject", .object(.post, "restore"), .restoreObject, body: .document, audit: .never, traits: .asksObject)
         case .getObjectTagging:
             Row(
                 "GetObjectTagging", .object(.get, "tagging"), .getObjectTagging, ofVersion: .getObjectVersionTagging,

@@ -21,7 +21,7 @@ extension HTTPResponseHeaders {
         add("Content-Language", ifPresent: attributes.contentLanguage)
         add("Expires", ifPresent: attributes.expires)
         add("x-amz-website-redirect-location", ifPresent: attributes.websiteRedirectLocation)
-        add("x-amz-storage-class", ifPresent: attributes.storageClass)
+        if let storageClass = attributes.storageClass { add(storageClass: storageClass) }
         if !attributes.tags.isEmpty { add(name: "x-amz-tagging-count", value: String(attributes.tags.count)) }
         for field in attributes.userMetadata {
             add(name: StoredAttributes.userMetadataPrefix + field.name, value: field.value)

@@ -101,6 +101,7 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
         case .deleteObjects: produce = deleteObjects
         case .copyObject: produce = copyObject
         case .renameObject: produce = renameObject
+        case .restoreObject: produce = restoreObject
         case .getObjectTagging: produce = getObjectTagging
         case .putObjectTagging: produce = putObjectTagging
         case .deleteObjectTagging: produce = deleteObjectTagging

@@ -102,7 +102,6 @@ extension S3Route {
         S3Route(.object, .PUT, "annotation", .notImplemented("PutObjectAnnotation")),
         S3Route(.object, .DELETE, "annotation", .notImplemented("DeleteObjectAnnotation")),
         S3Route(.object, .PUT, "encryption", .notImplemented("UpdateObjectEncryption")),
-        S3Route(.object, .POST, "restore", .notImplemented("RestoreObject")),
         S3Route(.object, .POST, "select", .notImplemented("SelectObjectContent")),
         S3Route(.object, .GET, "torrent", .notImplemented("GetObjectTorrent")),
     ]

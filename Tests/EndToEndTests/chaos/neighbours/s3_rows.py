@@ -136,6 +136,13 @@ add(
 )
 
 
+@row("s3:RestoreObject")
+def restore_object(t: Noisy) -> Load:
+    path = f"{configured(t)}/archived"
+    t.send(t.s3("PUT", path, INLINE, {"x-amz-storage-class": "GLACIER"}))
+    return t.s3("POST", f"{path}?restore", xml("RestoreRequest/Description", "x" * 60_000).encode())
+
+
 @row("s3:ListTagsForResource", method="GET")
 @row("s3:TagResource", method="POST")
 @row("s3:UntagResource", method="DELETE")
