@@ -37,14 +37,15 @@ extension MetadataService {
     }
 
     /// The versions that the first changes have made, as many as fill a message. Nil for one that is not there any more.
-    func versions(madeBy changes: ArraySlice<ListedChange>) async throws(S3Error) -> [SmallObject?] {
+    /// - Parameter isFiltered: the watcher may not be told of a later change, so a later revision with the same body counts too.
+    func versions(madeBy changes: ArraySlice<ListedChange>, isFiltered: Bool) async throws(S3Error) -> [SmallObject?] {
         guard changes.contains(where: \.record.leavesVersion) else { return changes.map { _ in nil } }
         let byteCountMax = Self.fullMessageByteCount
         do throws(EngineError) {
             return try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
                 var (versions, byteCount) = ([SmallObject?](), 0)
                 for change in changes where byteCount < byteCountMax {
-                    let version = try reader.version(madeBy: change.record)
+                    let version = try reader.version(madeBy: change.record, orRevised: isFiltered)
                     versions.append(version)
                     byteCount += version?.contentByteCount ?? 0
                 }
@@ -64,13 +65,16 @@ extension ChangeRecord {
 }
 
 extension EngineReader {
-    fileprivate func version(madeBy change: ChangeRecord) throws(MetadataReadError) -> SmallObject? {
+    fileprivate func version(madeBy change: ChangeRecord, orRevised: Bool) throws(MetadataReadError) -> SmallObject? {
         guard change.leavesVersion, let bucket = try bucket(named: change.bucket), bucket.id == change.bucketID else {
             return nil
         }
         do throws(MetadataReadError) {
             let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID, in: bucket)
-            return version.record.revision == change.revision ? try metadata.smallObject(version, in: bucket) : nil
+            let record = version.record
+            let hasSameBody = record.etag == change.etag && record.size == change.size
+            return record.revision == change.revision || orRevised && hasSameBody
+                ? try metadata.smallObject(version, in: bucket) : nil
         } catch {
             guard case .failed(let cause) = error, [.noSuchKey, .noSuchVersion, .deleteMarker].contains(cause.code) else {
                 throw error

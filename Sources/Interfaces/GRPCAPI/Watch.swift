@@ -293,7 +293,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
                 try await CallTurn.take()
                 var message = RPCWatchResponse()
                 do throws(S3Error) {
-                    for version in try await service.versions(madeBy: rest) {
+                    for version in try await service.versions(madeBy: rest, isFiltered: !kinds.isEmpty) {
                         let listed = rest.removeFirst()
                         var change = RPCChange(listed, history: stretch.history)
                         if let version, let request = requests[listed.record.bucketID],
