@@ -55,7 +55,7 @@ extension S3Operations {
 
     /// For the response to a GetObject or a HeadObject. As on AWS, a lock is shown only to callers who may ask for it.
     func describe(_ info: ObjectInfo, _ request: borrowing S3Request, in response: inout HTTPResponse) throws(S3Error) {
-        if request.facts.right?.documents != nil, info.isLatest {
+        if request.facts.right?.documents != nil, info.isLatest, info.lease == 0 {
             addExpiration(
                 size: info.size, tags: info.attributes.tags, modified: info.lastModifiedMilliseconds, request.facts,
                 to: &response.headers)

@@ -43,6 +43,7 @@ extension S3Operations {
                 let result = try await updateInPlace(update, request)
             {
                 var response = Self.answer(result, source: info)
+                guard info.lease == 0 else { return response }
                 addExpiration(
                     size: result.size, tags: attributes.tags, modified: result.lastModifiedMilliseconds, request.facts,
                     to: &response.headers)

@@ -170,6 +170,8 @@ package struct LifecycleScan: Sendable {
             return Int(record.etag.partCount) + byteCount / Self.costByteCount
         }
 
+        // Its lease decides how long it lives. It may be the entry of a lock that has been held for months.
+        let isLeased = survivors.oldest == nil && record.lease != 0
         let foundCount = found.count
         if let successor = survivors.oldest {
             // A slow clock can date the successor before the version that it replaced.
@@ -187,13 +189,14 @@ package struct LifecycleScan: Sendable {
             }
         } else if record.flags.contains(.isDeleteMarker) {
             survivors.marker = finding(.deleteMarker, by: rules.markerExpiration(key: key, modified: modified, day: day))
-        } else if let finding = finding(
-            .current, by: rules.expiration(key: key, size: record.size, tags: tags, modified: modified, day: day))
+        } else if !isLeased,
+            let finding = finding(
+                .current, by: rules.expiration(key: key, size: record.size, tags: tags, modified: modified, day: day))
         {
             found.append(finding)
         }
         let successor = survivors.oldest
-        if found.count == foundCount, record.flags.isDisjoint(with: [.isDeleteMarker, .isExternal]),
+        if found.count == foundCount, !isLeased, record.flags.isDisjoint(with: [.isDeleteMarker, .isExternal]),
             let (action, deadline) = rules.transition(
                 key: key, size: record.size, attributes: record.attributes, since: max(successor?.written ?? 0, modified),
                 newerCount: successor == nil ? nil : survivors.count - 1, passed: passed, day: day)
