@@ -174,6 +174,13 @@ extension ConfigurationSection {
     /// The file has the key here, whatever its value.
     func has(_ key: String) -> Bool { entries.contains { $0.name == key } }
 
+    /// The file's unchecked text at a path of keys, for a default that depends on a later key. It is empty for a map or a list.
+    func peek(_ keys: [String]) -> String? {
+        var node: Node? = entries.first { $0.name == keys.first }?.value
+        for key in keys.dropFirst() { node = node?.mapping?.first { $0.key.string == key }?.value }
+        return node.map { $0.scalar?.string ?? "" }
+    }
+
     /// The value of a key: from a flag, else the environment, else the file, else `defaultValue`. Each one given is checked, also
     /// one that another overrides. After a reported problem the value is the next best.
     func value<Value>(

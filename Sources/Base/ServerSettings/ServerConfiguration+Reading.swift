@@ -5,7 +5,9 @@ import TextFormats
 
 extension ServerConfiguration {
     init(reading root: ConfigurationSection, reader: ConfigurationReader) {
-        let data = root.value("data_dir", .path, default: "./data", environment: "RUSTFS_DATA_DIR", flag: "--data")
+        let data = root.value(
+            "data_dir", .path, default: DefaultDataDirectory.choose(root), documentedDefault: DefaultDataDirectory.relative,
+            environment: "RUSTFS_DATA_DIR", flag: "--data")
         let directory = data.value
         let s3 = root.section("s3") { S3Keys(reading: $0) }
         let admin = root.section("admin") { AdminKeys(reading: $0) }
