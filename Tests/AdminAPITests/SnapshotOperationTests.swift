@@ -14,16 +14,18 @@ final class FakeSnapshots: SnapshotAdministration {
     var export: SnapshotExportDocument? {
         requests.last.map { request in
             SnapshotExportDocument(
-                path: request.path, withData: request.withData ?? false, state: .running, index: 8, bytesDone: 1, bytesTotal: 2,
+                path: request.path ?? "/data/new.snap", withData: request.withData ?? false, state: .running, index: 8,
+                bytesDone: 1, bytesTotal: 2,
                 id: nil, error: nil)
         }
     }
 
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
-        guard request.path.hasPrefix("/") else { throw AdminError(.badRequest, "InvalidPath", "not absolute") }
+        guard request.path?.hasPrefix("/") != false else { throw AdminError(.badRequest, "InvalidPath", "not absolute") }
         asked.withLock { $0.append(request) }
         return SnapshotExportDocument(
-            path: request.path, withData: request.withData ?? false, state: .running, index: nil, bytesDone: 0, bytesTotal: 0,
+            path: request.path ?? "/data/new.snap", withData: request.withData ?? false, state: .running, index: nil,
+            bytesDone: 0, bytesTotal: 0,
             id: nil, error: nil)
     }
 
@@ -48,6 +50,7 @@ final class FakeSnapshots: SnapshotAdministration {
 struct SnapshotOperationTests {
     static let bodies: [(String, SnapshotFileRequest)] = [
         (#"{"path":"/b/one.snap"}"#, SnapshotFileRequest(path: "/b/one.snap", withData: nil, rateMib: nil)),
+        ("{}", SnapshotFileRequest(path: nil, withData: nil, rateMib: nil)),
         (
             #"{"path":"/b/two.snap","rate_mib":7,"with_data":true}"#,
             SnapshotFileRequest(path: "/b/two.snap", withData: true, rateMib: 7)
@@ -83,7 +86,7 @@ struct SnapshotOperationTests {
     }
 
     static let mistakes = [
-        "{}", #"{"path":7}"#, #"{"path":"/b","with_data":1}"#, #"{"path":"/b","with_data":"true"}"#,
+        #"{"path":null}"#, #"{"path":7}"#, #"{"path":"/b","with_data":1}"#, #"{"path":"/b","with_data":"true"}"#,
         #"{"path":"/b","rate_mib":0}"#,
         #"{"path":"/b","rate_mib":100001}"#, #"{"path":"/b","rate_mib":true}"#, #"{"path":"/b","what":1}"#, "", "[]", "{",
     ]

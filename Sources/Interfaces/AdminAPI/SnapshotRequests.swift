@@ -6,6 +6,7 @@ import FileAccess
 package import MetadataState
 import NIOHTTP1
 import Replication
+import ServerSettings
 
 /// Starts backups and restores, and reports their progress.
 struct SnapshotRequests: SnapshotAdministration {
@@ -29,7 +30,8 @@ struct SnapshotRequests: SnapshotAdministration {
     func start(
         _ request: SnapshotFileRequest, base: [UInt8] = [], uploadMark: String? = nil, sink: BackupSink? = nil
     ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
-        var backup = BackupRequest(path: request.path, withData: request.withData ?? false)
+        let path = request.path ?? BackupRequest.newPath(in: node.configuration.dataDirectory)
+        var backup = BackupRequest(path: path, withData: request.withData ?? false)
         backup.skipsLost = request.skipLost ?? false
         backup.skipsClaim = request.withoutClaim ?? false
         backup.isSelfContained = request.selfContained ?? false
@@ -40,8 +42,8 @@ struct SnapshotRequests: SnapshotAdministration {
         try await node.administering { () async throws(AdministrationError) in
             try await node.administrator.awaitStateForBackup(mayLag: request.consistency == .eventual)
         }
-        // A download counts only when its client confirms it.
-        let counts = sink == nil && request.consistency != .eventual
+        // A download counts only when its client confirms it, and a file in the data directory would be lost with the node.
+        let counts = sink == nil && request.path != nil && request.consistency != .eventual
         let record: BackupExporter.Recorder = { [administrator = node.administrator] file in
             if counts, let good = LastBackup(file) { try await administrator.noteBackup(good) }
         }

@@ -8,8 +8,8 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
         case eventual
     }
 
-    /// Absolute, of a file that is not there yet.
-    package var path: String
+    /// Absolute, of a file that is not there yet. Nil: a new one in the data directory.
+    package var path: String?
     /// Bodies of objects above 128 KiB, too.
     package var withData: Bool?
     /// MiB written in a second, at most.
@@ -23,7 +23,7 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     /// Include all bodies, also those in outside stores.
     package var selfContained: Bool?
 
-    package init(path: String, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil, skipLost: Bool? = nil) {
+    package init(path: String?, withData: Bool?, rateMib: UInt64?, consistency: Consistency? = nil, skipLost: Bool? = nil) {
         self.skipLost = skipLost
         self.path = path
         self.withData = withData

@@ -24,7 +24,7 @@ extension AdminRoute {
         let fields = try RequestFields(
             call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost", "without_claim", "self_contained"])
         var request = SnapshotFileRequest(
-            path: try fields.text("path"), withData: try fields.flag("with_data"),
+            path: try fields.textIfAny("path"), withData: try fields.flag("with_data"),
             rateMib: try fields.number("rate_mib", in: 1...100_000), consistency: try fields.choice("consistency"),
             skipLost: try fields.flag("skip_lost"))
         request.withoutClaim = try fields.flag("without_claim")

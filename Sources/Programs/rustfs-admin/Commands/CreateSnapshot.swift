@@ -10,8 +10,9 @@ struct CreateSnapshot: AdminCommand {
         commandName: "create", abstract: "Write the state of a node to a snapshot file.",
         discussion: """
             With --to, this program downloads the snapshot, which always needs the admin token or a client certificate. With \
-            --path, the server of the first --endpoint writes it on its own machine. The file gets its final name only when \
-            it is whole and checked, and never replaces another. It does not contain the master key.
+            --path, the server of the first --endpoint writes it on its own machine. With neither, that server writes it to \
+            its data directory. The file gets its final name only when it is whole and checked, and never replaces another. \
+            It does not contain the master key.
 
             The snapshot includes every write that was acknowledged before the command. A cluster without a leader cannot \
             guarantee that and rejects the request. With --consistency eventual, the node writes its local state, which may \
@@ -32,7 +33,7 @@ struct CreateSnapshot: AdminCommand {
     @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores. This is the default with --to.")
     var withData = false
 
-    @Flag(help: "Leave those bodies out. This is the default with --path.")
+    @Flag(help: "Leave those bodies out. This is the default without --to.")
     var withoutData = false
 
     @Flag(help: "Include all bodies, also those in outside stores.")
@@ -66,7 +67,7 @@ struct CreateSnapshot: AdminCommand {
     private var hasData: Bool { withData || selfContained || to != nil && !withoutData }
 
     func validate() throws {
-        guard (to == nil) != (path == nil) else { throw ValidationError("Specify either --to or --path.") }
+        guard to == nil || path == nil else { throw ValidationError("Specify either --to or --path, not both.") }
         if base != nil, to == nil { throw ValidationError("--base needs --to.") }
         if verifyBase, base == nil { throw ValidationError("--verify-base needs --base.") }
         if withoutData, withData || selfContained || base != nil {
@@ -84,8 +85,7 @@ struct CreateSnapshot: AdminCommand {
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
         if skipLost, !hasData { throw .usage("--skip-lost needs --with-data, because no bodies are read without it.") }
-        if let path { try await write(path, on: client.firstNode) }
-        guard let to else { return }
+        guard let to else { return try await write(on: client.firstNode) }
         do {
             try await interruptible(seconds: connection.timeout) { try await download(to, from: client) }
         } catch { throw AdminFailure(ofTransfer: error) }
@@ -128,18 +128,19 @@ struct CreateSnapshot: AdminCommand {
         } catch { Console.warn("rustfs-admin: warning: it is not recorded as the last good backup. \(error.message)") }
     }
 
-    private func write(_ path: String, on node: AdminClient) async throws(AdminFailure) {
+    private func write(on node: AdminClient) async throws(AdminFailure) {
         var request = SnapshotFileRequest(
             path: path, withData: hasData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
         if withoutClaim { request.withoutClaim = true }
         if selfContained { request.selfContained = true }
-        _ = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
+        let begun = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
+        let file = try AdminClient.decode(SnapshotExportDocument.self, begun).path
         let (export, bytes) = try await follow("writing the snapshot", at: "/metadata/snapshots") {
             (target) throws(AdminFailure) in
             let bytes = try await node.ask(.GET, target, seconds: 60)
             let export = try AdminClient.decode(SnapshotExportDocument.self, bytes)
-            guard export.path == path else {
-                throw .unknown("The node is now writing another snapshot (\(export.path)). Check whether \(path) exists.")
+            guard export.path == file else {
+                throw .unknown("The node is now writing another snapshot (\(export.path)). Check whether \(file) exists.")
             }
             return ((export, bytes), export.state == .running ? Progress.line(export.bytesDone, of: export.bytesTotal) : nil)
         }
@@ -186,6 +187,9 @@ struct CreateSnapshot: AdminCommand {
                     : "Remove the file with `rustfs-admin metadata snapshot delete`, which also drops the claim.")
         }
         if let base { Console.write("It is differential: a restore also needs its base (\(base)).") }
+        if to == nil, path == nil {
+            Console.write("The file is in the node's data directory. Move it elsewhere to keep it safe.")
+        }
         if to == "-" { Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.") }
         Console.write("The master key is not in the file. Keep a copy of it elsewhere: users' keys do not work without it.")
         Console.write("Encrypted objects cannot be read without their keys either: the master key, the keyring or Vault.")
