@@ -25,6 +25,8 @@ public final class EngineCore: Sendable {
     let owner: Owner
     let coordinator: Coordinator
     let exporter: BackupExporter
+    let directory: String
+    let queueWatch: QueueWatch
     let latencies = EngineLatencies()
     private let workers: WorkerGroup
     /// Nil once the engine is closed: the directory is free for another one.
@@ -38,6 +40,8 @@ public final class EngineCore: Sendable {
         close: @escaping @Sendable () async -> Void
     ) {
         self.engine = engine
+        directory = AbsolutePath.of(configuration.directory)
+        queueWatch = QueueWatch(engine)
         self.lock = Mutex(lock)
         owner = Owner(canonicalID: configuration.owner, displayName: configuration.owner)
         exporter = BackupExporter(engine.backupSource, logger: configuration.logger)

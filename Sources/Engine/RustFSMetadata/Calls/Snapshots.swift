@@ -58,6 +58,11 @@ extension MetadataEngine {
         } catch { throw MetadataError(error) }
     }
 
+    /// Like ``createSnapshot(at:withBodies:)``, with bodies. The file is in the engine's directory, and is named by the time.
+    public func createSnapshot() async throws(MetadataError) -> Snapshot {
+        try await createSnapshot(at: BackupRequest.newPath(in: core.directory))
+    }
+
     /// Drops the ``Snapshot/claim`` of a snapshot that you no longer need, so that its bodies in outside stores can be deleted.
     ///
     /// - Returns: Whether the claim existed.

@@ -232,7 +232,7 @@ extension ListChanges {
         if let position { goOn(from: position) }
     }
 
-    fileprivate mutating func goOn(from position: ChangePosition) {
+    mutating func goOn(from position: ChangePosition) {
         history = position.history
         // Without a history nothing had ever been changed: the first change will be behind the position, wherever it is.
         after = position.history == 0 ? nil : position.position

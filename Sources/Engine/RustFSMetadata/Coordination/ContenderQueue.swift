@@ -23,9 +23,11 @@ struct ContenderQueue: Sendable {
     }
 
     static let lost = MetadataError(.lockLost, "the caller's entry was deleted or changed, or its lease has ended")
+    static let digitCount = 32
     /// Leaves room in a key for the slash and the digits.
-    private static let nameByteCountMax = 1024 - 33
+    private static let nameByteCountMax = 1024 - 1 - digitCount
     private static let retryPause = Duration.milliseconds(250)
+    private static let outages: [MetadataError.Code] = [.timeout, .staleRead, .outcomeUnknown]
 
     let name: String
     let bucket: String
@@ -42,13 +44,69 @@ struct ContenderQueue: Sendable {
 
     // MARK: Contending
 
-    func acquire(lease: LeaseID, value: [UInt8]) async throws -> Ownership {
+    func acquire(lease: LeaseID, value: [UInt8], timeout: Duration?) async throws -> Ownership {
+        try await Contention.run(timeout: timeout) { contention in
+            try await repeating(after: Self.outages, contention) {
+                try await waitInLine(lease: lease, value: value, contention)
+            }
+        }
+    }
+
+    func tryAcquire(lease: LeaseID) async throws -> Ownership? {
+        try await Contention.run(timeout: nil) { contention -> Ownership? in
+            let own = try await join(lease: lease, value: [])
+            do {
+                guard let place = try await list().entries.firstIndex(of: own) else { throw Self.lost }
+                if place == 0 {
+                    try contention.win()
+                    return Ownership(queue: self, entry: own)
+                }
+            } catch {
+                try? await leave(own.key)
+                throw error
+            }
+            try? await leave(own.key)
+            return nil
+        }
+    }
+
+    func withOwnership<Value: Sendable>(
+        timeToLive: Duration, value: [UInt8], timeout: Duration?, _ body: @escaping @Sendable (Ownership) async throws -> Value
+    ) async throws -> Value {
+        try await Contention.run(timeout: timeout) { contention in
+            try await repeating(after: Self.outages + [.leaseLost, .noSuchLease, .lockLost], contention) {
+                // Revoking the lease removes the entry.
+                try await store.withLease(timeToLive: timeToLive) { lease in
+                    try await hold(waitInLine(lease: lease, value: value, contention), body)
+                }
+            }
+        }
+    }
+
+    /// An attempt that has won is never repeated, because the caller's work has begun.
+    private func repeating<Value: Sendable>(
+        after codes: [MetadataError.Code], _ contention: Contention, _ attempt: () async throws -> Value
+    ) async throws -> Value {
+        while true {
+            do { return try await attempt() } catch let error as MetadataError {
+                guard codes.contains(error.code), !contention.isWon else { throw error }
+            }
+            try await Task.sleep(for: Self.retryPause)
+            // Waits for a quorum by reading, so that an outage does not pile up writes of unknown outcome.
+            _ = try await listPatiently()
+        }
+    }
+
+    private func waitInLine(lease: LeaseID, value: [UInt8], _ contention: Contention) async throws -> Ownership {
         let own = try await join(lease: lease, value: value)
         do {
             while true {
                 let listing = try await listPatiently()
                 guard let place = listing.entries.firstIndex(of: own) else { throw Self.lost }
-                if place == 0 { return Ownership(queue: self, entry: own) }
+                if place == 0 {
+                    try contention.win()
+                    return Ownership(queue: self, entry: own)
+                }
                 // Only the next in line lists again after a release.
                 try await waitForChange(of: [listing.entries[place - 1].key, own.key], after: listing.position)
             }
@@ -58,36 +116,18 @@ struct ContenderQueue: Sendable {
         }
     }
 
-    func tryAcquire(lease: LeaseID) async throws -> Ownership? {
-        let own = try await join(lease: lease, value: [])
-        do {
-            guard let place = try await list().entries.firstIndex(of: own) else { throw Self.lost }
-            if place == 0 { return Ownership(queue: self, entry: own) }
-        } catch {
-            try? await leave(own.key)
-            try Task.checkCancellation()
-            throw error
-        }
-        try? await leave(own.key)
-        return nil
-    }
-
-    func withOwnership<Value: Sendable>(
-        timeToLive: Duration, value: [UInt8], _ body: @escaping @Sendable (Ownership) async throws -> Value
+    private func hold<Value: Sendable>(
+        _ ownership: Ownership, _ body: @escaping @Sendable (Ownership) async throws -> Value
     ) async throws -> Value {
-        // Revoking the lease removes the entry.
-        try await store.withLease(timeToLive: timeToLive) { lease in
-            let ownership = try await acquire(lease: lease, value: value)
-            return try await withThrowingTaskGroup(of: Value?.self) { group in
-                group.addTask { .some(try await body(ownership)) }
-                group.addTask {
-                    do { try await ownership.waitUntilLost() } catch is CancellationError { return .none }
-                    throw Self.lost
-                }
-                defer { group.cancelAll() }
-                for try await case let result? in group { return result }
-                preconditionFailure("the body returns or throws")
+        try await withThrowingTaskGroup(of: Value?.self) { group in
+            group.addTask { .some(try await body(ownership)) }
+            group.addTask {
+                do { try await ownership.waitUntilLost() } catch is CancellationError { return .none }
+                throw Self.lost
             }
+            defer { group.cancelAll() }
+            for try await case let result? in group { return result }
+            preconditionFailure("the body returns or throws")
         }
     }
 
@@ -159,7 +199,11 @@ struct ContenderQueue: Sendable {
             let (history, end) = try await store.engine.listAllObjects(request) { [request] page in
                 for (index, object) in page.objects.enumerated() {
                     let digits = object.key.bytes.dropFirst(request.prefix.count)
-                    guard digits.count == 32, digits.allSatisfy({ "0123456789abcdef".utf8.contains($0) }) else { continue }
+                    guard digits.count == Self.digitCount, digits.allSatisfy({ "0123456789abcdef".utf8.contains($0) }) else {
+                        continue
+                    }
+                    // A copy of an entry, as from a backup tool, has no lease. Nobody would ever remove it.
+                    guard page.stamps[index].lease != 0 else { continue }
                     let revision = page.stamps[index].revision
                     entries.append(Entry(key: object.key.description, revision: revision))
                     if withFirst, revision < first?.info.revision ?? .max { first = page.contents[index] }
@@ -178,7 +222,7 @@ struct ContenderQueue: Sendable {
             do throws(MetadataError) { return try await list(withFirst: withFirst) } catch {
                 // The engine reports a cancelled listing as `unavailable`.
                 try Task.checkCancellation()
-                guard error.code == .timeout || error.code == .staleRead else { throw error }
+                guard Self.outages.contains(error.code) else { throw error }
             }
             try await Task.sleep(for: Self.retryPause)
         }
@@ -186,13 +230,13 @@ struct ContenderQueue: Sendable {
 
     /// Returns when one of the keys may have changed, or when cancelled. - Parameter keys: nil for any key of the queue.
     func waitForChange(of keys: [String]?, after position: ChangePosition) async throws(MetadataError) {
-        var changes = store.watch(after: position, buckets: [bucket], prefix: prefix).makeAsyncIterator()
-        do throws(MetadataError) {
-            while let change = try await changes.next(isolation: #isolation) {
-                if keys?.contains(change.key ?? "") ?? true { return }
-            }
+        let wanted: [[UInt8]]? = keys?.map { Array($0.utf8) }
+        do throws(EngineError) {
+            try await store.core.queueWatch.wait(for: wanted, under: Array(prefix.utf8), in: bucket, after: position)
         } catch {
-            guard error.code == .changesExpired || error.code == .historyChanged else { throw error }
+            // The engine reports a cancelled read as `unavailable`.
+            if Task.isCancelled || error.code == .changesExpired || error.code == .historyChanged { return }
+            throw MetadataError(error)
         }
     }
 }

@@ -61,7 +61,15 @@ public struct Election: Sendable {
     public func withLeadership<Value: Sendable>(
         _ value: [UInt8], timeToLive: Duration = .seconds(10), _ body: @escaping @Sendable (Ownership) async throws -> Value
     ) async throws -> Value {
-        try await queue.withOwnership(timeToLive: timeToLive, value: value, body)
+        try await queue.withOwnership(timeToLive: timeToLive, value: value, timeout: nil, body)
+    }
+
+    /// Campaigns for a limited time. It works like ``Lock/withLock(timeToLive:timeout:_:)``.
+    public func withLeadership<Value: Sendable>(
+        _ value: [UInt8], timeToLive: Duration = .seconds(10), timeout: Duration,
+        _ body: @escaping @Sendable (Ownership) async throws -> Value
+    ) async throws -> Value {
+        try await queue.withOwnership(timeToLive: timeToLive, value: value, timeout: timeout, body)
     }
 
     /// Waits until the caller is the leader. It works like ``Lock/acquire(lease:)``.
@@ -70,7 +78,12 @@ public struct Election: Sendable {
     ///   - value: What observers see while the caller leads, at most 128 KiB.
     ///   - lease: A lease that you keep alive. The candidacy ends with it.
     public func campaign(_ value: [UInt8], lease: LeaseID) async throws -> Ownership {
-        try await queue.acquire(lease: lease, value: value)
+        try await queue.acquire(lease: lease, value: value, timeout: nil)
+    }
+
+    /// Campaigns for a limited time. It works like ``Lock/acquire(lease:timeout:)``.
+    public func campaign(_ value: [UInt8], lease: LeaseID, timeout: Duration) async throws -> Ownership {
+        try await queue.acquire(lease: lease, value: value, timeout: timeout)
     }
 
     /// Gives up the leadership. This is the same as ``Ownership/release()``.

@@ -24,6 +24,8 @@ public struct Lock: Sendable {
 
     /// Waits for the lock, runs `body`, and releases the lock. `body` is cancelled if the lock is lost, or may have been.
     ///
+    /// The wait outlasts outages: a waiter that loses its lease or its entry joins the queue again. `body` runs at most once.
+    ///
     /// - Parameters:
     ///   - timeToLive: How long the lock stays held after this process dies. See ``MetadataEngine/withLease(timeToLive:_:)``.
     ///   - body: The work that needs the lock.
@@ -31,7 +33,15 @@ public struct Lock: Sendable {
     public func withLock<Value: Sendable>(
         timeToLive: Duration = .seconds(10), _ body: @escaping @Sendable (Ownership) async throws -> Value
     ) async throws -> Value {
-        try await queue.withOwnership(timeToLive: timeToLive, value: [], body)
+        try await queue.withOwnership(timeToLive: timeToLive, value: [], timeout: nil, body)
+    }
+
+    /// Like ``withLock(timeToLive:_:)``, but throws ``MetadataError/Code/timeout`` if the wait takes longer than `timeout`.
+    /// The timeout does not limit `body`.
+    public func withLock<Value: Sendable>(
+        timeToLive: Duration = .seconds(10), timeout: Duration, _ body: @escaping @Sendable (Ownership) async throws -> Value
+    ) async throws -> Value {
+        try await queue.withOwnership(timeToLive: timeToLive, value: [], timeout: timeout, body)
     }
 
     /// Waits for the lock, and holds it until ``Ownership/release()`` or the end of the lease, which you must keep alive.
@@ -40,7 +50,14 @@ public struct Lock: Sendable {
     ///
     /// - Throws: `CancellationError`, or a ``MetadataError`` such as ``MetadataError/Code/noSuchLease``.
     ///   ``MetadataError/Code/lockLost`` means that the lease ended, or the entry was removed, during the wait.
-    public func acquire(lease: LeaseID) async throws -> Ownership { try await queue.acquire(lease: lease, value: []) }
+    public func acquire(lease: LeaseID) async throws -> Ownership {
+        try await queue.acquire(lease: lease, value: [], timeout: nil)
+    }
+
+    /// Like ``acquire(lease:)``, but throws ``MetadataError/Code/timeout`` if the wait takes longer than `timeout`.
+    public func acquire(lease: LeaseID, timeout: Duration) async throws -> Ownership {
+        try await queue.acquire(lease: lease, value: [], timeout: timeout)
+    }
 
     /// Works like ``acquire(lease:)``, but returns `nil` instead of waiting for another contender.
     public func tryAcquire(lease: LeaseID) async throws -> Ownership? { try await queue.tryAcquire(lease: lease) }
