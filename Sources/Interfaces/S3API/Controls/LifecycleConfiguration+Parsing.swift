@@ -53,7 +53,10 @@ extension LifecycleRule {
             isEnabled: try element.required("Status") { ["Enabled": true, "Disabled": false][$0] },
             filter: try LifecycleFilter(of: element))
         if let action = element.child("Expiration") {
-            try action.expect("Days", "Date", "ExpiredObjectDeleteMarker")
+            try action.expect("Days", "Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions")
+            if try action.flag("ExpiredObjectAllVersions") == true {
+                throw .malformedXML("ExpiredObjectAllVersions is not supported in Expiration")
+            }
             (expirationDays, expirationDateMilliseconds) = (try action.count("Days"), try action.midnight())
             expiredMarkers = try action.flag("ExpiredObjectDeleteMarker").map { $0 ? .remove : .keep } ?? .unset
             guard
@@ -81,9 +84,6 @@ extension LifecycleRule {
         guard let count = try action.count(name) else { return nil }
         guard count <= Self.newerVersionCountMax else {
             throw .invalidArgument("'\(name)' for \(action.name) action must be at most 100", name: name, value: "\(count)")
-        }
-        guard filter.form != .rulePrefix else {
-            throw .invalidRequest("\(name) element can only be used in Lifecycle V2, with a Filter.")
         }
         return count
     }
@@ -128,9 +128,14 @@ extension LifecycleRule {
 extension LifecycleFilter {
     fileprivate init(of rule: XMLElement) throws(S3Error) {
         var conditions = rule
-        self.init(form: rule.child("Prefix") == nil ? .single : .rulePrefix)
-        if let filter = rule.child("Filter") {
-            guard form == .single else { throw .malformedXML("a Rule cannot have both Prefix and Filter") }
+        // A rule without a Filter is read back without one, because minio-py cannot parse an empty one.
+        self.init(form: .rulePrefix)
+        if let filter = rule.child("Filter"), rule.child("Prefix") != nil {
+            guard filter.children.isEmpty, filter.trimmedText.isEmpty else {
+                throw .malformedXML("a Rule cannot have both Prefix and Filter")
+            }
+        } else if let filter = rule.child("Filter") {
+            form = .single
             try filter.expect("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "And")
             guard filter.children.count <= 1 else { throw .malformedXML("several conditions in a Filter must be inside And") }
             conditions = filter

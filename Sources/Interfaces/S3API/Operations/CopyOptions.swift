@@ -44,9 +44,9 @@ struct CopyOptions: Sendable {
 
     var keepsTags: Bool { tags == nil }
 
-    /// A copy onto itself must change something besides the bytes, or name a storage class. (Tags do not count on AWS: PutObjectTagging is for them.)
+    /// A copy onto itself must change something besides the bytes, or name a storage class. Tags count, as in MinIO but not on AWS.
     func changes(_ source: ObjectInfo) -> Bool {
-        replacement != nil || redirectLocation != nil || namesStorageClass
+        replacement != nil || redirectLocation != nil || namesStorageClass || tags != nil
             || (checksumAlgorithm != nil && checksumAlgorithm != source.checksum?.algorithm)
     }
 

@@ -3,6 +3,7 @@ package import HTTP1Server
 import MetadataState
 import NIOHTTP1
 import SharedOperations
+import TextFormats
 
 extension S3Operations {
     /// GetObjectTagging: an empty set for an object without tags.
@@ -38,7 +39,10 @@ extension S3Operations {
     /// - Throws: `MalformedXML`, `InvalidTag`.
     func tagSet(of request: S3Request, _ resource: TagSet.Resource) async throws(S3Error) -> TagSet {
         let tags = try await document(of: request, root: "Tagging", byteCountMax: TagSet.documentByteCountMax) {
-            document throws(S3Error) in try TagSet(document, of: resource)
+            document throws(S3Error) -> TagSet in
+            // minio-py leaves out an empty TagSet.
+            if document.children.isEmpty, document.trimmedText.isEmpty { return try TagSet(list: document, of: resource) }
+            return try TagSet(document, of: resource)
         }
         guard let tags else { throw .malformedXML }
         return tags

@@ -73,8 +73,8 @@ struct ListingParameters {
     }
 
     static func encodesURL(_ query: S3Query) throws(S3Error) -> Bool {
-        guard let text = query.string("encoding-type") else { return false }
-        guard text == "url" else {
+        guard let text = query.string("encoding-type"), !text.isEmpty else { return false }
+        guard ASCIICase.equal(text, "url") else {
             throw .invalidArgument("Invalid Encoding Method specified in Request", name: "encoding-type", value: text)
         }
         return true

@@ -2,7 +2,7 @@
 package struct LifecycleFilter: FieldRecord {
     /// How the client wrote it. Terraform waits until it reads back exactly what it sent.
     package enum Form: UInt8, Sendable {
-        /// The older form: a `Prefix` on the rule itself.
+        /// The older form: a `Prefix` on the rule itself, or no condition at all.
         case rulePrefix = 0
         case single = 1
         case and = 2
