@@ -22,6 +22,7 @@ extension FormFields {
             case "acl": headers.add(name: "x-amz-acl", value: try Self.headerValue(value, of: name))
             case "tagging": if !value.isEmpty { headers.add(name: "x-amz-tagging", value: try Self.tagging(value)) }
             case _ where PresignedHeaders.authenticationNames.contains(name): break
+            case _ where name.hasPrefix(MinIOExtensions.headerPrefix): throw .notImplemented(header: name)
             case _ where Self.headerNames.contains(name) || name.hasPrefix("x-amz-"):
                 guard HeaderText.isLowercaseToken(Array(name.utf8)[...]) else {
                     throw .invalidArgument("The form field is not valid as an HTTP header.", name: name, value: "")

@@ -64,8 +64,17 @@ package enum S3HeaderPolicy {
     }
 
     /// - Throws: `NotImplemented` naming the header; `InvalidArgument` for one that has a single value and stands there twice.
-    package static func check(_ headers: HTTPHeaders) throws(S3Error) {
-        for (name, value) in headers where ASCIICase.hasPrefix(name, "x-amz-") {
+    package static func check(_ headers: HTTPHeaders, of operation: S3Operation = .putObject) throws(S3Error) {
+        for (name, value) in headers where ASCIICase.hasPrefix(name, "x-") {
+            guard ASCIICase.hasPrefix(name, "x-amz-") else {
+                if ASCIICase.hasPrefix(name, MinIOExtensions.headerPrefix) {
+                    try MinIOExtensions.check(header: name, value: value, of: operation)
+                }
+                continue
+            }
+            if ASCIICase.equal(name, MinIOExtensions.archiveHeader) {
+                try MinIOExtensions.checkArchive(value: value, among: headers, of: operation)
+            }
             let name = name.lowercased()
             switch name {
             case "x-amz-write-offset-bytes": throw .notImplemented(header: name, value: value)

@@ -35,7 +35,7 @@ package struct AdmittedRequest: Sendable {
             throw signature.identity.isAnonymous ? .accessDenied() : .notImplemented(operation: name)
         }
 
-        try S3HeaderPolicy.check(sent.rest)
+        try S3HeaderPolicy.check(sent.rest, of: operation)
         let isAnonymous = signature.identity.isAnonymous
         if isAnonymous, target.query.items.contains(where: { $0.name.hasPrefix("response-") }) {
             throw .invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
@@ -45,6 +45,7 @@ package struct AdmittedRequest: Sendable {
             operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
             limits: configuration.limits)
         if !target.query.items.isEmpty {
+            try MinIOExtensions.check(target.query, of: operation)
             plan.dropChecksumOfNothing(in: target.query)
             if target.query.contains(RevisionHeader.condition) {
                 throw .invalidRequest("\(RevisionHeader.condition) must be a header, not a query parameter.")
