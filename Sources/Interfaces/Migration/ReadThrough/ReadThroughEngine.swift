@@ -169,7 +169,23 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
     package func listObjects(_ request: ListObjects) async throws(EngineError) -> ListObjectsPage {
         if request.moment != nil { try await refuse("Reading a past state", in: request.bucket) }
         guard let bucket = try await open(request.bucket) else { return try await base.listObjects(request) }
-        return try await asking { try await bucket.list(request) }
+        guard request.detail == .infos else { return try await asking { try await bucket.list(request) } }
+        // Each key may cost a request to the source.
+        var short = request
+        (short.detail, short.maxKeys) = (.none, min(request.maxKeys, 100))
+        var page = try await asking { [short] in try await bucket.list(short) }
+        for object in page.objects {
+            let target = GetObject(bucket: request.bucket, key: object.key, versionID: nil, read: request.read)
+            do throws(EngineError) {
+                var info = try await headObject(target)
+                info.parts = []
+                page.infos.append(info)
+            } catch {
+                guard error.code == .noSuchKey else { throw error }
+                page.infos.append(nil)
+            }
+        }
+        return page
     }
 
     package func listBuckets(_ request: ListBuckets, read: ReadOptions) async throws(EngineError) -> ListBucketsPage {

@@ -2,6 +2,7 @@ package import Authorization
 import Engines
 package import HTTP1Server
 import MetadataState
+import NIOCore
 
 extension S3Operations {
     /// ListObjectVersions: every version and delete marker, by key, then newest first.
@@ -10,18 +11,22 @@ extension S3Operations {
         let parameters = try ListingParameters(request.query)
         let keyMarker = try ListingParameters.text("key-marker", request.query)
         let versionMarker = try Self.versionMarker(request.query, hasKeyMarker: !keyMarker.isEmpty)
-        let page = try await request.answering { () async throws(EngineError) in
-            try await engine.listObjectVersions(
-                ListObjectVersions(
-                    bucket: bucket, prefix: parameters.prefix, delimiter: parameters.delimiter, keyMarker: keyMarker,
-                    versionMarker: versionMarker, maxKeys: parameters.maxKeys, read: request.read))
+        var wanted = ListObjectVersions(
+            bucket: bucket, prefix: parameters.prefix, delimiter: parameters.delimiter, keyMarker: keyMarker,
+            versionMarker: versionMarker, maxKeys: parameters.maxKeys, read: request.read)
+        if try request.listsMetadata() {
+            (wanted.wantsInfos, wanted.maxKeys) = (true, min(parameters.maxKeys, request.describedKeyCountMax))
         }
+        let page = try await request.answering { () async throws(EngineError) in try await engine.listObjectVersions(wanted) }
+        let metadata: [ByteBuffer] =
+            page.infos.isEmpty
+            ? [] : try await metadataElements(of: page.infos, keys: page.versions.map(\.object.key), listedBy: request.facts)
         let encodesURL = parameters.encodesURL
         let keyByteCount =
             page.versions.reduce(0) { $0 + $1.object.key.bytes.count } + page.commonPrefixes.reduce(0) { $0 + $1.count + 60 }
-        return try await reply(
-            to: request, root: "ListVersionsResult", byteCountEstimate: 1024 + keyByteCount + 560 * page.versions.count
-        ) { document in
+        let plainByteCount = 1024 + keyByteCount + 560 * page.versions.count
+        let byteCount = metadata.reduce(plainByteCount) { $0 + $1.readableBytes }
+        return try await reply(to: request, root: "ListVersionsResult", byteCountEstimate: byteCount) { document in
             document.element("Name", request.bucket)
             document.element("Prefix", key: parameters.prefix, encodesURL: encodesURL)
             document.element("KeyMarker", key: keyMarker, encodesURL: encodesURL)
@@ -31,18 +36,16 @@ extension S3Operations {
                 if let versionID = next.versionID { document.element("NextVersionIdMarker", versionID.text) }
             }
             document.limits(parameters, isTruncated: page.next != nil)
-            for version in page.versions { document.version(version, encodesURL: encodesURL) }
+            for (place, version) in page.versions.enumerated() {
+                document.version(version, metadata: metadata.isEmpty ? nil : metadata[place], encodesURL: encodesURL)
+            }
             document.commonPrefixes(page.commonPrefixes, encodesURL: encodesURL)
         }
     }
 
     private static func versionMarker(_ query: S3Query, hasKeyMarker: Bool) throws(S3Error) -> ObjectVersionID? {
-        guard let text = query.string("version-id-marker") else { return nil }
-        // The CLI sends an empty marker along with an empty key marker on the first page of some loops.
-        if text.isEmpty && !hasKeyMarker { return nil }
-        guard !text.isEmpty else {
-            throw .invalidArgument("A version-id marker cannot be empty.", name: "version-id-marker", value: text)
-        }
+        // Clients send an empty marker on the first page, and after a page that ended with a common prefix.
+        guard let text = query.string("version-id-marker"), !text.isEmpty else { return nil }
         guard hasKeyMarker else {
             throw .invalidArgument(
                 "A version-id marker cannot be specified without a key marker.", name: "version-id-marker", value: text)
@@ -55,7 +58,7 @@ extension S3Operations {
 }
 
 extension XMLWriter {
-    fileprivate mutating func version(_ version: VersionEntry, encodesURL: Bool) {
+    fileprivate mutating func version(_ version: VersionEntry, metadata: ByteBuffer?, encodesURL: Bool) {
         let object = version.object
         raw(version.isDeleteMarker ? "<DeleteMarker><Key>" : "<Version><Key>")
         self.key(object.key.bytes.span, encodesURL: encodesURL)
@@ -65,15 +68,9 @@ extension XMLWriter {
         raw("<LastModified>")
         date(milliseconds: object.lastModifiedMilliseconds)
         raw("</LastModified>")
-        if !version.isDeleteMarker {
-            raw("<ETag>")
-            etag(object.etag)
-            raw("</ETag>")
-            checksum(object.checksumAlgorithm, object.checksumKind)
-            element("Size", object.size)
-            storageClass(object.storageClass)
-        }
+        if !version.isDeleteMarker { bodyFields(of: object) }
         owner(object.owner)
+        if let metadata { append(metadata) }
         raw(version.isDeleteMarker ? "</DeleteMarker>" : "</Version>")
     }
 }

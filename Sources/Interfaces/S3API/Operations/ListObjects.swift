@@ -43,16 +43,21 @@ extension S3Operations {
         var position = startAfter
         // An empty token asks for the first page, as on AWS.
         if let token, !token.isEmpty { position = try ContinuationToken.decode(token, of: request.facts.moment) }
-        let page = try await request.answering { () async throws(EngineError) in
-            try await engine.listObjects(
-                ListObjects(
-                    bucket: bucket, prefix: parameters.prefix, delimiter: parameters.delimiter, startAfter: position,
-                    maxKeys: parameters.maxKeys, moment: request.facts.moment, read: request.read))
+        var wanted = ListObjects(
+            bucket: bucket, prefix: parameters.prefix, delimiter: parameters.delimiter, startAfter: position,
+            maxKeys: parameters.maxKeys, moment: request.facts.moment, read: request.read)
+        if try request.listsMetadata() {
+            (wanted.detail, wanted.maxKeys) = (.infos, min(parameters.maxKeys, request.describedKeyCountMax))
         }
+        let page = try await request.answering { () async throws(EngineError) in try await engine.listObjects(wanted) }
         try page.requireKnown(request.facts)
+        let metadata: [ByteBuffer] =
+            page.infos.isEmpty
+            ? [] : try await metadataElements(of: page.infos, keys: page.objects.map(\.key), listedBy: request.facts)
+        let byteCount = metadata.reduce(page.byteCountEstimate) { $0 + $1.readableBytes }
         let encodesURL = parameters.encodesURL
         let showsOwner = request.query.string("fetch-owner")?.lowercased() == "true"
-        return try await reply(to: request, root: "ListBucketResult", byteCountEstimate: page.byteCountEstimate) { document in
+        return try await reply(to: request, root: "ListBucketResult", byteCountEstimate: byteCount) { document in
             document.element("Name", request.bucket)
             document.element("Prefix", key: parameters.prefix, encodesURL: encodesURL)
             if let token { document.element("ContinuationToken", token) }
@@ -62,7 +67,11 @@ extension S3Operations {
             }
             document.element("KeyCount", page.objects.count + page.commonPrefixes.count)
             document.limits(parameters, isTruncated: page.nextStartAfter != nil)
-            document.contents(page.objects, encodesURL: encodesURL, showsOwner: showsOwner)
+            if metadata.isEmpty {
+                document.contents(page.objects, encodesURL: encodesURL, showsOwner: showsOwner)
+            } else {
+                document.contents(page.objects, metadata: metadata, encodesURL: encodesURL, showsOwner: showsOwner)
+            }
             document.commonPrefixes(page.commonPrefixes, encodesURL: encodesURL)
         }
     }
@@ -104,6 +113,29 @@ extension XMLWriter {
                 rest = rest.dropFirst(count)
             }
         }
+    }
+
+    @inline(never)
+    fileprivate mutating func contents(_ objects: ListedObjects, metadata: [ByteBuffer], encodesURL: Bool, showsOwner: Bool) {
+        for (object, elements) in zip(objects, metadata) {
+            open("Contents")
+            element("Key", key: object.key.bytes, encodesURL: encodesURL)
+            element("LastModified", milliseconds: object.lastModifiedMilliseconds)
+            bodyFields(of: object)
+            if showsOwner { owner(object.owner) }
+            append(elements)
+            close("Contents")
+        }
+    }
+
+    /// The elements that a delete marker lacks.
+    mutating func bodyFields(of object: ListedObject) {
+        raw("<ETag>")
+        etag(object.etag)
+        raw("</ETag>")
+        checksum(object.checksumAlgorithm, object.checksumKind)
+        element("Size", object.size)
+        storageClass(object.storageClass)
     }
 
     /// Room is made for all keys of a piece, even if the second needs an escape.

@@ -81,6 +81,9 @@ package struct XMLWriter {
         buffer.writeText(byteCountMax: markup.utf8CodeUnitCount) { $0.append(markup) }
     }
 
+    /// What another writer has written.
+    mutating func append(_ elements: ByteBuffer) { buffer.writeImmutableBuffer(elements) }
+
     /// Markup with values that need no escapes. Many pieces written at once cost a fraction of as many calls.
     /// - Parameter byteCountMax: how much room there is. To write more is a bug, and traps.
     mutating func piece(byteCountMax: Int, write: (inout OutputSpan<UInt8>) -> Void) {

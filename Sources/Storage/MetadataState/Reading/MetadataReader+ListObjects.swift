@@ -85,6 +85,12 @@ extension MetadataReader {
                     var stamp = scan.cursor.stamp(head)
                     if request.moment != nil { stamp.lease = 0 }
                     partial.page.stamps.append(stamp)
+                    if request.detail == .infos {
+                        let found = info(try scan.cursor.version(isLatest: request.moment == nil), manifest: nil, in: bucket)
+                        partial.page.infos.append(found)
+                        partial.page.contentByteCount += found.fieldOverheadByteCount
+                        partial.page.contentByteCount += scan.cursor.withValue { $0.byteCount }
+                    }
                 }
                 if request.detail == .contents {
                     let object = try smallObject(scan.cursor.version(isLatest: request.moment == nil), in: bucket)
@@ -141,4 +147,9 @@ extension KeyValueCursor {
             owner: texts.owner, checksumAlgorithm: head.checksumAlgorithm,
             checksumKind: head.checksumKind)
     }
+}
+
+extension ObjectInfo {
+    /// What its user metadata takes in memory and in a reply, beyond the texts. It outweighs them if the fields are tiny.
+    var fieldOverheadByteCount: Int { 32 * attributes.userMetadata.count }
 }

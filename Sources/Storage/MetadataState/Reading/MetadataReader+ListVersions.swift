@@ -16,8 +16,9 @@ extension MetadataReader {
         let range = walk.range
         var last = ListObjectVersionsPage.Marker(key: [], versionID: nil)
         var texts = ListedTexts()
+        var infoByteCount = 0
         while walk.scan.isValid {
-            guard page.versions.count + page.commonPrefixes.count < countMax else {
+            guard page.versions.count + page.commonPrefixes.count < countMax, infoByteCount < 1 << 20 else {
                 page.next = last
                 break
             }
@@ -30,6 +31,14 @@ extension MetadataReader {
             }
             let version = try walk.version(key: key, texts: &texts)
             page.versions.append(version)
+            if request.wantsInfos, version.isDeleteMarker {
+                page.infos.append(nil)
+            } else if request.wantsInfos {
+                let found = info(try walk.scan.cursor.version(isLatest: version.isLatest), manifest: nil, in: bucket)
+                page.infos.append(found)
+                infoByteCount += found.fieldOverheadByteCount
+                infoByteCount += walk.scan.cursor.withValue { $0.byteCount }
+            }
             last = ListObjectVersionsPage.Marker(key: key, versionID: version.versionID)
             try walk.scan.next()
         }

@@ -19,6 +19,8 @@ package struct ListObjects: Hashable, Sendable {
         case stamps
         /// Also `contents`. A page then ends after about a megabyte.
         case contents
+        /// Also `infos`, with the same limit.
+        case infos
     }
 
     package init(
@@ -73,6 +75,8 @@ package struct ListObjectsPage: Hashable, Sendable {
     /// These two have one element for each object, or none (`ListObjects.detail`).
     package var stamps: [ListedStamp] = []
     package var contents: [SmallObject] = []
+    /// Likewise, and without parts. Nil for an object that was deleted while a migration's source was asked about it.
+    package var infos: [ObjectInfo?] = []
     var contentByteCount = 0
     /// In order; each ends with the delimiter.
     package var commonPrefixes: [[UInt8]]

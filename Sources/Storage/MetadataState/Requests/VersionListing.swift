@@ -6,6 +6,8 @@ package struct ListObjectVersions: Hashable, Sendable {
     package var keyMarker: [UInt8]
     /// With it: strictly after this version of `keyMarker` (in listing order: newest first).
     package var versionMarker: ObjectVersionID?
+    /// The page has `infos`, and ends after about a megabyte.
+    package var wantsInfos = false
     package var maxKeys: Int
     package var read: ReadOptions
 
@@ -40,6 +42,8 @@ package struct ListObjectVersionsPage: Hashable, Sendable {
 
     /// By key, then newest first.
     package var versions: [VersionEntry]
+    /// One for each version if they were asked for, without parts. Nil for a delete marker.
+    package var infos: [ObjectInfo?] = []
     package var commonPrefixes: [[UInt8]]
     /// More follow after this.
     package var next: Marker?
