@@ -816,10 +816,9 @@ components:
         message: { type: string }
     SnapshotFile:
       type: object
-      required: [path]
       additionalProperties: false
       properties:
-        path: { type: string, description: The absolute path of a file that does not exist yet. }
+        path: { type: string, description: The absolute path of a file that does not exist yet. The default is a new file in the node's data directory. }
         with_data: { type: boolean, default: false, description: Include the bodies of objects larger than 128 KiB. }
         skip_lost: { type: boolean, default: false, description: Skip objects whose bodies are missing or damaged instead of failing. Requires with_data. }
         self_contained: { type: boolean, default: false, description: "Include all bodies, also those in outside stores." }
