@@ -303,7 +303,7 @@ def test_a_running_node_refuses_what_cannot_be_written(own_cluster, workspace):
     refused = [
         ({"path": "relative.snap"}, 400, "absolute"), ({"path": str(cluster.directory / "name")}, 400, ".snap"),
         ({"path": str(cluster.directory / "none" / "a.snap")}, 400, "no directory"), ({"path": str(taken)}, 409, "not be overwritten"),
-        ({}, 400, "'path' is missing"), (b"[", 400, "not a JSON object"), ({"path": 5}, 400, "'path' must be a string"),
+        ({"path": ""}, 400, "absolute"), (b"[", 400, "not a JSON object"), ({"path": 5}, 400, "'path' must be a string"),
         ({"path": str(cluster.directory / "a.snap"), "rate_mib": 0}, 400, "from 1 to 100000"),
     ]
     for document, status, words in refused:

@@ -181,6 +181,32 @@ def test_every_way_to_lose_a_reference_releases_the_body(cluster, store):
     assert released() == ["version"]
 
 
+def test_lifecycle_rules_spare_a_leased_object_but_not_its_earlier_versions(cluster, store):
+    bucket, s3 = "ruled", make_client(follower(cluster))
+    store.CreateBucket(bucket=bucket)
+    store.SetBucketVersioning(bucket=bucket, versioning="ENABLED")
+    lease = store.GrantLease(ttl_ms=LONG).lease
+    _, held, _ = (store.PutObject(object={"bucket": bucket, "key": key, "lease": each}, data=b"") for key, each in [("lock", lease), ("lock", lease), ("plain", 0)])
+    rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
+    s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
+    wait_until(lambda: len(s3.list_object_versions(Bucket=bucket).get("Versions", [])) <= 1, 30, "the lifecycle rule")
+    head = s3.head_object(Bucket=bucket, Key="lock")
+    assert head["VersionId"] == held.version_id and "Expiration" not in head
+    store.RevokeLease(lease=lease)
+    s3.delete_bucket_lifecycle(Bucket=bucket)
+
+
+def test_a_watch_of_creations_gets_the_body_of_a_registration_that_was_tagged(cluster, store):
+    store.CreateBucket(bucket="registry")
+    for address in (b"web-0:80", b"web-1:80"):
+        store.PutObject(object={"bucket": "registry", "key": "web"}, data=address)
+    make_client(follower(cluster)).put_object_tagging(Bucket="registry", Key="web", Tagging={"TagSet": [{"Key": "zone", "Value": "a"}]})
+    watch = store.Watch(buckets=["registry"], kinds=["OBJECT_CREATED"], from_oldest=True, with_bodies=True)
+    bodies = (change.content.data for message in watch for change in message.changes)
+    assert [next(bodies), next(bodies)] == [b"", b"web-1:80"]
+    watch.cancel()
+
+
 def test_only_the_dead_lease_expires_while_leadership_keeps_moving(cluster, store, open_stream):
     renew = open_stream(store)
     live, dead = hold(store, "live", 5000), hold(store, "dead", 5000)

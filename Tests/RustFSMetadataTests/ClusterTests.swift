@@ -8,11 +8,13 @@ struct ClusterTests {
     private static let secret = "a secret that the three nodes share"
 
     /// - Parameter members: whom the node is to join; empty: it founds the cluster.
-    private func open(_ id: UInt64, joining members: [ReplicatedMetadataEngine] = []) async throws -> ReplicatedMetadataEngine {
+    private func open(_ id: UInt64, joining members: [ReplicatedMetadataEngine] = [], at address: String = "127.0.0.1:0")
+        async throws -> ReplicatedMetadataEngine
+    {
         typealias Node = ClusterConfiguration.Node
         let others = members.enumerated().map { Node(id: UInt64($0.offset + 1), address: $0.element.address) }
         var cluster = ClusterConfiguration(
-            nodeID: id, nodes: others + [Node(id: id, address: "127.0.0.1:0")], security: .secrets([Self.secret]))
+            nodeID: id, nodes: others + [Node(id: id, address: address)], security: .secrets([Self.secret]))
         cluster.joins = !members.isEmpty
         cluster.requestTimeout = .seconds(30)
         var configuration = EngineConfiguration(directory: "\(directory)/\(id)", cluster: cluster, logger: .silent)
@@ -45,7 +47,8 @@ struct ClusterTests {
             #expect(try await engines[2].keepAlive(lease) == .seconds(600))
 
             // All nodes go back to the state of the file.
-            let snapshot = try await engines[1].createSnapshot(at: "\(directory)/cluster.snap")
+            let snapshot = try await engines[1].createSnapshot()
+            #expect(snapshot.path.contains("/2/snapshot-"))
             try await engines[1].putObject("mistake", in: "photos", .bytes([2]))
             try await engines[2].restore(fromSnapshot: snapshot.path)
             #expect(await code { try await engines[0].headObject("mistake", in: "photos") } == .noSuchKey)
@@ -76,6 +79,10 @@ struct ClusterTests {
             #expect(await engines[0].replicationStatus().nodes.map(\.id) == [1, 2])
             #expect(await code { try await engines[0].removeNode(3) } == .noSuchNode)
 
+            let sameLock = Lock("job", in: "photos", on: engines[0])
+            async let standby = sameLock.withLock(timeToLive: .seconds(3)) { $0.token }
+            try await engines[0].waitForObjects(2, in: "photos", prefix: "job/")
+
             // Without a quorum, nobody can tell a holder that its lease has ended.
             let outcome = await code {
                 try await engines[0].withLease(timeToLive: .seconds(3)) { [other = engines[1]] _ in
@@ -84,6 +91,16 @@ struct ClusterTests {
                 }
             }
             #expect(outcome == .leaseLost)
+            #expect(await code { try await sameLock.acquire(lease: lease, timeout: .milliseconds(500)) } == .timeout)
+
+            // The standby has lost its lease too, but it still waits.
+            let reopened = try await open(2, joining: [engines[0]], at: engines[1].address)
+            engines.append(reopened)
+            try await reopened.waitUntilReady()
+            try await engines[0].waitUntilReady()
+            try await engines[0].revokeLease(lease)
+            let token = try await standby
+            #expect(token > successor.token)
         } catch {
             for engine in engines { await engine.close() }
             throw error

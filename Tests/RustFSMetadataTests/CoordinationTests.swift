@@ -116,6 +116,67 @@ struct CoordinationTests {
         }
     }
 
+    @Test("A copy of an entry has no lease, so it neither leads nor blocks, and it is left alone")
+    func copiedEntry() async throws {
+        try await withEngine { engine in
+            let copy = "job/" + String(repeating: "a", count: 32)
+            try await engine.putObject(copy, in: "data", .bytes([9]))
+            let election = Election("job", in: "data", on: engine)
+            #expect(try await election.leader() == nil)
+            let leader = try await election.withLeadership([1]) { _ in try await election.leader() }
+            #expect(leader?.value == [1])
+            #expect(try await engine.listObjects(in: "data").objects.map(\.key) == [copy])
+        }
+    }
+
+    @Test("A standby whose lease ends joins the queue again")
+    func rejoining() async throws {
+        try await withEngine { engine in
+            let lock = Lock("job", in: "data", on: engine)
+            let holder = try await lock.acquire(lease: engine.grantLease(timeToLive: long))
+            let standby = Task { try await lock.withLock { $0.key } }
+            try await engine.waitForObjects(2)
+            let keys = try await engine.listObjects(in: "data").objects.map(\.key).filter { $0 != holder.key }
+            let lease = try #require(try await engine.headObject(keys[0], in: "data").lease)
+            try await engine.revokeLease(lease)
+            try await holder.release()
+            #expect(try await standby.value != keys[0])
+        }
+    }
+
+    @Test("A timeout ends the wait and removes the entry, but does not limit the work")
+    func timeouts() async throws {
+        try await withEngine { engine in
+            let (lock, lease) = (Lock("job", in: "data", on: engine), try await engine.grantLease(timeToLive: long))
+            let holder = try await lock.acquire(lease: lease, timeout: .seconds(Int64.max))
+            #expect(await code { try await lock.acquire(lease: lease, timeout: .zero) } == .invalidArgument)
+            #expect(await code { try await lock.acquire(lease: lease, timeout: .milliseconds(50)) } == .timeout)
+            #expect(await code { try await lock.withLock(timeout: .milliseconds(50)) { $0.token } } == .timeout)
+            try await engine.waitForObjects(1)
+            try await holder.release()
+            try await lock.withLock(timeout: .seconds(3)) { _ in try await Task.sleep(for: .milliseconds(3100)) }
+        }
+    }
+
+    @Test("Each of many holders learns of its own loss, and the last one that the engine has closed")
+    func manyHolders() async throws {
+        try await withEngine { engine in
+            let lease = try await engine.grantLease(timeToLive: long)
+            var holders: [(key: String, loss: Task<Void, any Error>)] = []
+            for number in 0..<30 {
+                let ownership = try await Lock("shard-\(number)", in: "data", on: engine).acquire(lease: lease)
+                holders.append((ownership.key, Task { try await ownership.waitUntilLost() }))
+            }
+            let last = holders.removeLast().loss
+            for (key, loss) in holders {
+                try await engine.deleteObject(key, in: "data")
+                try await loss.value
+            }
+            await engine.close()
+            #expect(await code { try await last.value } == .unavailable)
+        }
+    }
+
     @Test("A leader whose entry is deleted is cancelled")
     func deposing() async throws {
         try await withEngine { engine in
