@@ -79,6 +79,8 @@ final class ElectedEngine: CoordinatedEngine, LeaderLink {
 
     // MARK: LeaderLink
 
+    func directory() async -> MemberDirectory? { nil }
+
     var leaderTerm: UInt64 { election.state.withLock { $0.term } }
     var expectsCoordination: Bool { true }
 

@@ -12,10 +12,17 @@ extension ServerConfiguration {
         let s3 = root.section("s3") { S3Keys(reading: $0) }
         let admin = root.section("admin") { AdminKeys(reading: $0) }
         let console = root.section("console") { ConsoleKeys(reading: $0) }
+        var advertising = GRPC.Advertising.automatic
         let grpc = root.section("grpc") { section in
-            section.value(
+            let address = section.value(
                 "address", .optionalListenAddress, default: NetworkAddress(host: "127.0.0.1", port: 9200),
                 environment: "RUSTFS_GRPC_ADDRESS", flag: "--grpc-address")
+            advertising =
+                section.value(
+                    "advertise_address", .advertising, default: GRPC.Advertising.automatic,
+                    environment: "RUSTFS_GRPC_ADVERTISE_ADDRESS"
+                ).value
+            return address
         }
         let tls = root.section("tls") { section in
             (
@@ -75,7 +82,7 @@ extension ServerConfiguration {
 
         self.init(
             dataDirectory: directory, s3: s3.value, admin: admin.value, console: console.value,
-            grpc: GRPC(address: grpcAddress, isDefault: !grpc.isGiven),
+            grpc: GRPC(address: grpcAddress, isDefault: !grpc.isGiven, advertising: advertising),
             tls: validTLS, encryption: encryption, lifecycle: lifecycle, openID: openID.value,
             notifications: notifications.value, log: log,
             storage: storage, stores: stores, metadata: metadata.value,

@@ -125,6 +125,7 @@ extension ServerConfiguration {
         package var address: NetworkAddress?
         /// Nothing has named the address. If it is taken, the server runs without gRPC.
         package var isDefault: Bool
+        package var advertising = Advertising.automatic
     }
 
     /// PEM files, both readable when the configuration was loaded.

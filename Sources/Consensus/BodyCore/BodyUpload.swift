@@ -141,6 +141,9 @@ package struct BodyUpload: Sendable {
         decide()
     }
 
+    /// The node is cut off, so the writer need not wait until each replica has stalled.
+    package mutating func endWait() { resume(.failure(.cutOff)) }
+
     /// Nothing will refer to the body.
     package mutating func cancel() {
         resume(.failure(EngineError(.unavailable, "the upload was aborted")))

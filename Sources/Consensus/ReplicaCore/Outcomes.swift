@@ -29,6 +29,7 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
     case tooLarge(byteCount: Int)
     /// No leader took it in time.
     case timedOut
+    case cutOff
     /// The node is no member of the cluster, or not yet.
     case notMember
     case storeDamaged
@@ -39,6 +40,7 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
         case .overloaded: "too many writes are waiting on this node"
         case .tooLarge(let byteCount): "a write of \(byteCount) bytes is too large"
         case .timedOut: "no leader accepted the write in time"
+        case .cutOff: EngineError.cutOff.detail
         case .notMember: "this node belongs to no cluster"
         case .storeDamaged: "this node's store is damaged"
         case .stopped(let reason): "this node has stopped: \(reason)"
@@ -77,6 +79,7 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case overloaded
     /// No leader confirmed the index in time.
     case timedOut
+    case cutOff
     /// The state here is older than the bound allows; by so much, if that is known.
     case tooStale(ageMilliseconds: UInt64?)
     /// The state here does not contain the index that was asked for.
@@ -89,6 +92,7 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .overloaded: "too many reads are waiting on this node"
         case .timedOut: "no leader confirmed the read in time"
+        case .cutOff: EngineError.cutOff.detail
         case .tooStale(let age): age.map { "this node's state is \($0) ms old" } ?? "the age of this node's state is unknown"
         case .behind(let applied): "this node's state ends at index \(applied)"
         case .notMember: "this node belongs to no cluster"

@@ -44,6 +44,9 @@ package struct ReplicaSettings: Sendable {
     package var statusMilliseconds: UInt64 = 1000
     /// A node that says nothing for so long is called unreachable.
     package var unreachableMilliseconds: UInt64 = 3000
+    /// A node that no majority has answered for so long refuses what needs a quorum. It must exceed two status periods and the
+    /// longest election timeout. Nil: requests wait until their deadlines.
+    package var quorumSilenceMilliseconds: UInt64?
     /// Between two checks of the store that nobody has asked for; nil: there are none.
     package var scrubPeriodMilliseconds: UInt64? = 604_800_000
 

@@ -100,6 +100,7 @@ extension BodyExchange {
         do { return try await wait(for: condition, stream) } catch {
             let deadline = BootClock.now.adding(milliseconds: Self.unreachableMilliseconds)
             while true {
+                if isCutOff { throw error }
                 let chance = try? await loop.submit { [self] in
                     let chance = uploads[stream]?.upload.chanceOfResending(isConnected: isConnected)
                     if chance == .won { change(stream) { $0.withdraw() } }

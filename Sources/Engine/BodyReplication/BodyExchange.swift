@@ -30,6 +30,7 @@ package final class BodyExchange: @unchecked Sendable {
     let settings: BodyExchangeSettings
     let logger: Logger
     let importedByteCount = Atomic<UInt64>(0)
+    private let lacksQuorum = Atomic<Bool>(false)
     private let reserve: SpaceReserve
     /// For what may block.
     let threads: NIOThreadPool
@@ -105,6 +106,11 @@ package final class BodyExchange: @unchecked Sendable {
         loop.execute { [self] in self.peers = peers }
     }
 
+    /// While the node cannot reach a quorum, no upload waits for its peers.
+    package func setCutOff(_ isCutOff: Bool) { lacksQuorum.store(isCutOff, ordering: .relaxed) }
+
+    var isCutOff: Bool { lacksQuorum.load(ordering: .relaxed) }
+
     var isReader: Bool { ledger.withState { $0.isReader } }
 
     /// Looks at the peers from a task. The closure runs on the loop.
@@ -134,6 +140,7 @@ package final class BodyExchange: @unchecked Sendable {
     private func tick() {
         let now = BootClock.now
         for stream in uploads.keys { change(stream) { $0.tick(after: settings.tickMilliseconds, at: now) } }
+        if isCutOff { for stream in uploads.keys { change(stream) { $0.endWait() } } }
         for (number, request) in requests where request.deadline <= now {
             requests[number] = nil
             silentPeers.insert(request.peer)

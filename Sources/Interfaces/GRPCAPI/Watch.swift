@@ -134,7 +134,7 @@ extension MetadataService {
 
 /// What a call of Watch asks for, and what its caller may know of that.
 private struct Watcher<Engine: ObjectEngine>: Sendable {
-    /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
+    /// Rights that end by the clock, as those of a session, are noticed within this time.
     static var decisionMilliseconds: UInt64 { 3000 }
     /// Each pair of a bucket and a prefix is decided by itself.
     private static var decisionCountMax: Int { 100 }
@@ -178,7 +178,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
 
     /// Whether the last decision holds for the newest state of this node.
     var isAdmitted: Bool {
-        decided.millisecondsAgo < Self.decisionMilliseconds
+        decided.millisecondsAgo < Self.decisionMilliseconds && !service.coordinator.engine.publication.isCutOff
             && service.access.areUnchanged(since: accessVersions, for: requests.values)
             && names.allSatisfy { service.engine.bucketAtHand($0) == buckets[$0] }
     }

@@ -5,7 +5,7 @@ import HTTP1Server
 import Logging
 import ServerSettings
 
-/// Passes the tenants' weights on to the gate, and tells the endpoints when the node drains.
+/// Passes the tenants' weights on to the gate, and tells the endpoints when the node drains or is cut off.
 struct Balancing<Engine: ServedEngine>: Sendable {
     private static var interval: Duration { .milliseconds(200) }
     /// A gRPC client may be sent straight back by a load balancer that has not noticed the drain yet, so it is told again.
@@ -19,17 +19,19 @@ struct Balancing<Engine: ServedEngine>: Sendable {
     let isStopping: @Sendable () -> Bool
 
     var worker: Worker {
-        let first = (isDraining: false, time: engine.workers.clock.now)
+        let first = (isServing: true, isDraining: false, time: engine.workers.clock.now)
         return Worker("balancing", WorkerSchedule(every: Self.interval), state: first) { told, context in
             gate.setWeights(engine.tenantWeights)
             let isDraining = await engine.isDraining() || isStopping()
+            let isServing = !isDraining && !engine.publication.isCutOff
+            if isServing != told.isServing { grpc?.health.setAll(isServing ? .serving : .notServing) }
+            told.isServing = isServing
             let hasChanged = isDraining != told.isDraining
             guard hasChanged || isDraining && context.clock.now - told.time >= Self.reminderInterval else { return .idle }
             if hasChanged { logger.notice(isDraining ? "The node is draining" : "The node is no longer draining") }
-            grpc?.health.setAll(isDraining ? .notServing : .serving)
             grpc?.server.setDraining(isDraining)
             s3.setDraining(isDraining)
-            told = (isDraining, context.clock.now)
+            told = (isServing, isDraining, context.clock.now)
             return .idle
         }
     }

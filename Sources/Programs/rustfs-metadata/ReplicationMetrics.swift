@@ -1,5 +1,6 @@
 import AdminAPI
 import BodyReplication
+import Engines
 import MetadataState
 import ReplicaCore
 import Replication
@@ -16,6 +17,9 @@ extension PrometheusMetricsFactory {
                 .gauge("raft_last_index", "Index of the last entry in this node's log.", status.lastIndex),
                 .gauge("leader_id", "Id of the leader as known to this node; 0 if there is none.", status.leader ?? 0),
                 .gauge("ready", "1 while this node serves requests.", status.state == .ready ? 1 : 0),
+                .flag(
+                    "cut_off", "1 while this node refuses requests because it cannot reach a quorum.",
+                    engine.publication.isCutOff),
                 .gauge("nodes", "Members of the cluster, including learners.", status.peers.count),
                 .gauge(
                     "nodes_healthy", "Healthy members, including this node.",

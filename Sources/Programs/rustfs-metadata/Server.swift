@@ -211,6 +211,7 @@ private struct Node: Service {
             status.s3Port.store(s3Addresses.first?.port ?? 0, ordering: .relaxed)
             let consoleAddresses = if let console { try await start(console, "Console") } else { adminAddresses }
             let grpcAddresses = if let grpc { try await startGRPC(grpc.server) } else { [SocketAddress]() }
+            if let engine = backend.engine as? ReplicatedEngine { advertise(port: grpcAddresses.first?.port, to: engine.node) }
             let hangups = await UnixSignalsSequence(trapping: .sighup)
             // Leaving this scope cancels it and waits for it.
             async let _: Void = certificates.reload(at: hangups, logger: logger)
@@ -278,6 +279,16 @@ private struct Node: Service {
             logger.warning("The server is running without gRPC", metadata: ["reason": "\(error)"])
             return []
         }
+    }
+
+    /// - Parameter port: of the gRPC endpoint; nil if there is none.
+    private func advertise(port: Int?, to node: RaftNode) {
+        var endpoint: NetworkAddress?
+        if let port, let host = configuration.grpc.address?.host {
+            let peer = node.ownAddress.flatMap { try? NetworkAddress(ofPeer: $0) }
+            endpoint = configuration.grpc.advertising.endpoint(bound: NetworkAddress(host: host, port: port), peer: peer)
+        }
+        node.announce(endpoint: endpoint?.description, usesTLS: configuration.tls != nil)
     }
 
     /// What people and scripts read: exactly these lines on standard output.

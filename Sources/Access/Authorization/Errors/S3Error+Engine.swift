@@ -115,6 +115,10 @@ extension S3Error {
                 "SlowDown", .serviceUnavailable,
                 "The server is overloaded. Nothing was changed. Please reduce your request rate.",
                 headers: [Detail("Retry-After", "1")])
+        case .timeout where error == .cutOff:
+            self.init(
+                "SlowDown", .serviceUnavailable, "This node cannot reach a quorum. Please try again, or use another node.",
+                headers: [Detail("Retry-After", "1")])
         case .timeout:
             self.init(
                 "SlowDown", .serviceUnavailable, "The cluster did not reach a quorum in time. Please try again.",

@@ -19,7 +19,8 @@ extension LocalNode {
         case .refusal(let refusal): refused(refusal, by: sender)
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotRequest, .snapshotChunk, .snapshotAnswer, .command,
             .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
-            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store, .vitals, .introduction, .autopilot:
+            .commandAnswer, .digestRequest, .digestAnswer, .freeSpace, .health, .store, .vitals, .introduction, .endpoint,
+            .autopilot:
             break
         }
     }

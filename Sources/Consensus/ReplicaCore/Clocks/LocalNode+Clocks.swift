@@ -39,7 +39,7 @@ extension LocalNode {
     /// Asks all other members, if it is time.
     mutating func askForClocks() {
         guard measuresClocks else { return }
-        let pause = awaitsClocks ? settings.reportMilliseconds : settings.statusMilliseconds
+        let pause = awaitsClocks || isCutOff ? settings.reportMilliseconds : settings.statusMilliseconds
         if let asked = clocks.asked, now.milliseconds(since: asked.last) < pause { return }
         clocks.asked = (clocks.asked?.first ?? now, now)
         countClocks()
@@ -48,6 +48,7 @@ extension LocalNode {
 
     mutating func askForClock(of node: NodeID) {
         guard measuresClocks, core.configuration.members.hasSorted(node) else { return }
+        peers.asked(node, at: now)
         send(.clockRequest(ClockRequest(start: start, sentAt: now)), to: node)
     }
 
@@ -59,6 +60,7 @@ extension LocalNode {
 
     mutating func take(_ answer: ClockAnswer, from sender: NodeID) {
         guard measuresClocks, answer.request.start == start, answer.request.sentAt <= now else { return }
+        peers.reached(sender)
         measuredRoundTrip(to: sender, since: answer.request.sentAt)
         clocks.take(answer.milliseconds, of: sender, askedAt: answer.request.sentAt, at: now)
         countClocks()

@@ -84,6 +84,7 @@ extension PeerMessage {
         case vitals = 75
         case committed = 76
         case introduction = 77
+        case endpoint = 78
     }
 
     package enum Limits {
@@ -106,7 +107,7 @@ extension PeerMessage {
             .status, .refusal, .command, .digestRequest, .digestAnswer, .freeSpace:
             64
         case .store: 64
-        case .health, .autopilot, .vitals, .introduction, .leaseQuestion, .leaseAnswer: 128
+        case .health, .autopilot, .vitals, .introduction, .endpoint, .leaseQuestion, .leaseAnswer: 128
         case .commandAnswer: CommandAnswer.textByteCountMax
         }
     }

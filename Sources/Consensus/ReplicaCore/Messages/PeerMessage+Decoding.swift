@@ -40,6 +40,7 @@ extension BytesReader {
         case .health: return .health(try readHealthReport())
         case .autopilot: return .autopilot(try readAutopilotStatus())
         case .vitals: return .vitals(try readVitals())
+        case .endpoint: return .endpoint(ClientEndpoint(address: try readBytes(length: .bits8), usesTLS: try readBool("TLS")))
         case .introduction: return .introduction(try readMember())
         case .refusal: return .refusal(try readCode("refusal"))
         case .clockRequest, .clockAnswer:
@@ -121,7 +122,7 @@ extension BytesReader {
         case .forward, .forwardAnswer, .progress, .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotChunk, .store,
             .clockRequest, .clockAnswer, .leaseQuestion, .leaseAnswer,
             .snapshotAnswer, .bootstrap, .status, .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace,
-            .health, .autopilot, .vitals, .introduction:
+            .health, .autopilot, .vitals, .introduction, .endpoint:
             preconditionFailure("a kind that is not of the core")
         }
     }

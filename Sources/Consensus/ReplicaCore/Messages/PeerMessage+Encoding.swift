@@ -70,6 +70,10 @@ extension [UInt8] {
         case .vitals(let vitals):
             append(.vitals)
             appendVitals(vitals)
+        case .endpoint(let endpoint):
+            append(.endpoint)
+            appendBytes(endpoint.address, length: .bits8)
+            appendFlag(endpoint.usesTLS)
         case .introduction(let leader):
             append(.introduction)
             append(leader)

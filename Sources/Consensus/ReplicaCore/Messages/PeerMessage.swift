@@ -59,6 +59,7 @@ package enum PeerMessage: Hashable, Sendable {
     case vitals(Vitals)
     /// The sender's leader, for a member whose state may be too old to know it.
     case introduction(Member)
+    case endpoint(ClientEndpoint)
     /// For the leader's `LeaseKeeper`. The driver exchanges these two; the replica takes no notice of them.
     case leaseQuestion(number: UInt64, LeaseQuestion)
     /// Nil: the sender cannot answer now.
@@ -75,7 +76,7 @@ package enum PeerMessage: Hashable, Sendable {
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
         case .leaseQuestion, .leaseAnswer: .log
-        case .raft, .clockRequest, .clockAnswer, .health, .autopilot, .vitals, .introduction: .control
+        case .raft, .clockRequest, .clockAnswer, .health, .autopilot, .vitals, .introduction, .endpoint: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
             .refusal, .command, .commandAnswer, .digestRequest, .digestAnswer, .freeSpace:

@@ -6,6 +6,7 @@ struct OwnHealth: Sendable {
     var lastIndexAtStart = LogIndex.zero
     var recordedAddressAtStart: [UInt8] = []
     var configuredAddress: [UInt8] = []
+    var endpoint: ClientEndpoint?
     var isMasterKeyMissing = false
     var isOutsideStoreMissing = false
     var isDiskFull = false
@@ -121,6 +122,8 @@ extension LocalNode {
     mutating func take(_ observation: HealthObservation) {
         switch observation {
         case .ownAddress(let address): if address.count <= Member.addressByteCountMax { peers.own.configuredAddress = address }
+        case .ownEndpoint(let endpoint):
+            if endpoint.address.count <= Member.addressByteCountMax { peers.own.endpoint = endpoint }
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
         case .disk(let isFull): peers.own.isDiskFull = isFull
@@ -167,6 +170,7 @@ extension LocalNode {
         peers.excuseUnheard(silence: settings.unreachableMilliseconds, at: now)
         reportHealth(to: core.configuration.members)
         reportVitals(to: core.configuration.members)
+        reportEndpoint()
         compareVoters()
         let all = core.configuration.members.map { HealthReport.Finding($0, problems(of: $0, at: now)) }
         let notes = peers.problemLog.notes(on: all, patience: settings.unreachableMilliseconds, at: now)

@@ -88,6 +88,7 @@ package struct NodeProblems: Hashable, Sendable, ExpressibleByArrayLiteral {
 package enum HealthObservation: Hashable, Sendable {
     /// The address that this node's own configuration gives it.
     case ownAddress([UInt8])
+    case ownEndpoint(ClientEndpoint)
     /// Whether the state has secret keys that no master key of this node opens.
     case masterKey(isMissing: Bool)
     /// Whether the state needs an outside store that this node's configuration lacks.

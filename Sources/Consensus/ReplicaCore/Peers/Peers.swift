@@ -25,6 +25,9 @@ struct Peers: Sendable {
         var silentSince: ClockReading
         /// Since when a leader waits for the answer to a heartbeat.
         var answerAwaitedSince: ClockReading
+        /// When it was first asked for its clock since its last answer; nil: it owes none.
+        var askedSince: ClockReading?
+        var endpoint: ClientEndpoint?
         var health: (report: HealthReport, receivedAt: ClockReading)?
         var processes = ProcessHistory()
 
@@ -54,6 +57,7 @@ struct Peers: Sendable {
     var problemLog = ProblemLog()
     var lag = LagClock()
     var slow = SlowNodes()
+    var quorum = QuorumWatch()
     /// A leader that this node's state does not know yet.
     var introduced: Member?
     /// Of members that do not answer at their recorded addresses.
@@ -101,6 +105,25 @@ struct Peers: Sendable {
     mutating func answered(_ node: NodeID, at now: ClockReading) {
         guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
         peers[place].answerAwaitedSince = now
+        peers[place].askedSince = nil
+    }
+
+    mutating func asked(_ node: NodeID, at now: ClockReading) {
+        guard let place = peers.firstIndex(where: { $0.node == node }), peers[place].askedSince == nil else { return }
+        peers[place].askedSince = now
+    }
+
+    /// An answer or a handshake has shown that this node reaches the peer.
+    mutating func reached(_ node: NodeID) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].askedSince = nil
+    }
+
+    /// A peer that was silent counts again with its first message.
+    mutating func forgetQuestionsToUnheard(silence: UInt64, at now: ClockReading) {
+        for place in peers.indices where now.milliseconds(since: peers[place].heardAt ?? .zero) >= silence {
+            peers[place].askedSince = nil
+        }
     }
 
     /// A peer that is down owes no answers, and has the full time for its first one when it is back.
@@ -135,6 +158,11 @@ struct Peers: Sendable {
     mutating func took(_ vitals: Vitals, from node: NodeID, at now: ClockReading) {
         guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
         peers[place].vitals = (vitals, now)
+    }
+
+    mutating func took(_ endpoint: ClientEndpoint, from node: NodeID) {
+        guard let place = peers.firstIndex(where: { $0.node == node }) else { return }
+        peers[place].endpoint = endpoint
     }
 
     mutating func took(roundTrip milliseconds: UInt64, to node: NodeID) {

@@ -80,6 +80,8 @@ struct Proposals: Sendable {
     mutating func flush(_ local: inout LocalNode) {
         enterTerm(of: local)
         if case .open = sessionState, writes.waiting.isEmpty { return }
+        // What has not left this node can be refused for certain.
+        if local.isCutOff { return }
         guard !isBlocked, local.core.leader != nil, local.core.transferTarget == nil else { return }
         guard case .open = sessionState else {
             openSession(&local)
@@ -335,6 +337,9 @@ struct Proposals: Sendable {
             if write.deadline <= local.now {
                 let isOverloaded = overloadedAt.map { local.now.milliseconds(since: $0) < local.settings.retryMilliseconds }
                 end(sequenceNumber, write, isOverloaded == true ? .overloaded : .timedOut, .timedOut, &local)
+            } else if local.isCutOff, write.kind == .metadata {
+                // The steps of a restore keep waiting, because no other node could take them over.
+                end(sequenceNumber, write, .cutOff, .timedOut, &local)
             } else if let applied = write.applied {
                 asked = max(asked ?? .zero, applied.index)
             } else if let attempt = write.attempt, isSilent(attempt, local) {

@@ -159,6 +159,7 @@ struct Reads: Sendable {
     // MARK: Time
 
     mutating func tick(_ local: inout LocalNode) {
+        if local.isCutOff { refuseWaiting(&local) }
         expire(&local)
         ask(&local)
         // A request or its answer may have been lost; another round confirms the earlier ones too.
@@ -185,6 +186,21 @@ struct Reads: Sendable {
         asked.removeAll { isExpired($0.read) }
         bounded.removeAll(where: isExpired)
         confirmed.removeAll { isExpired($0.read) }
+    }
+
+    /// Ends all reads but those that only wait for committed entries to be applied.
+    @inline(never)
+    private mutating func refuseWaiting(_ local: inout LocalNode) {
+        let (commit, applied) = (local.core.commit, local.applied)
+        for read in unasked + asked.map(\.read) + bounded {
+            let cause = failure(read, applied, local.now)
+            local.effects.append(.completeRead(read.request.token, .failed(cause == .timedOut ? .cutOff : cause)))
+        }
+        for (index, read) in confirmed where index > commit {
+            local.effects.append(.completeRead(read.request.token, .failed(.behind(applied: applied))))
+        }
+        (unasked, asked, bounded) = ([], [], [])
+        confirmed.removeAll { $0.index > commit }
     }
 
     /// Why a read was not served whose index is not confirmed.

@@ -51,6 +51,7 @@ package struct Replica: Sendable {
 
     /// Of the log. Mutating, because Swift copies all of a replica that a class stores before it calls any other getter.
     package var lastIndex: LogIndex { mutating get { local.core.lastIndex } }
+    package var isCutOff: Bool { mutating get { local.isCutOff } }
     /// Writes of this node's clients that have no outcome yet.
     package var proposalCount: Int { proposals.count }
     /// Reads of this node's clients that wait for their index.
@@ -85,6 +86,7 @@ package struct Replica: Sendable {
         case .received(let envelope): receive(envelope)
         case .wallClock(let milliseconds): local.take(wallClock: milliseconds)
         case .connected(let node):
+            local.peers.reached(node)
             local.connected(node)
             local.askForClock(of: node)
         case .connectionLost(let node):
@@ -182,6 +184,7 @@ package struct Replica: Sendable {
         case .freeSpace(let byteCount): local.peers.took(freeByteCount: byteCount, from: sender)
         case .health(let report): local.take(report, from: sender)
         case .vitals(let vitals): local.take(vitals, from: sender)
+        case .endpoint(let endpoint): local.peers.took(endpoint, from: sender)
         case .introduction(let leader): local.take(introduction: leader, from: sender)
         case .autopilot(let status): if sender == local.core.leader { local.autopilotReport = (status, local.now) }
         case .refusal(let refusal): local.refused(refusal, by: sender)
@@ -234,6 +237,7 @@ package struct Replica: Sendable {
         } else {
             local.foundAloneIfDue()
         }
+        local.watchQuorum()
         proposals.tick(&local)
         reads.tick(&local)
         if local.isMember {

@@ -66,6 +66,7 @@ package final class LeaseService: Sendable {
     private func ask(_ question: LeaseQuestion) async -> LeaseQueue.Outcome {
         let end = ContinuousClock.now + Self.timeout
         while ContinuousClock.now < end {
+            if engine.publication.isCutOff { return .failure(.cutOff) }
             let answer = await engine.isInCharge ? answer(question) : engine.leaderLink?.ask(question)
             if let answer, answer.times.count == question.leases.count { return .success(answer.times) }
             do throws(EngineError) { _ = try engine.publication.view() } catch { return .failure(error) }

@@ -8,6 +8,7 @@ package final class EnginePublication: Sendable {
     private let current: Mutex<EngineView?>
     private let bell: ViewBell
     private let isWithheld = Atomic<Bool>(false)
+    private let lacksQuorum = Atomic<Bool>(false)
 
     package init(_ view: EngineView) {
         current = Mutex(view)
@@ -23,6 +24,15 @@ package final class EnginePublication: Sendable {
 
     /// Nobody may read a damaged store, or act on what it says. - Returns: whether it was withheld before.
     package func withhold(_ isWithheld: Bool) -> Bool { self.isWithheld.exchange(isWithheld, ordering: .relaxed) }
+
+    /// The node cannot reach a quorum, or its replica has stopped, so newer views are not to be expected.
+    package var isCutOff: Bool { lacksQuorum.load(ordering: .relaxed) }
+
+    /// Waits that have a deadline end early while the node is cut off.
+    package func setCutOff(_ isCutOff: Bool) {
+        lacksQuorum.store(isCutOff, ordering: .relaxed)
+        bell.setHurrying(isCutOff)
+    }
 
     /// Of the newest view, even if that is withheld; nil after `close`.
     package var applied: AppliedRecord? { current.withLock { $0?.applied } }

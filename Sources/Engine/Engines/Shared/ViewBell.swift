@@ -19,6 +19,7 @@ final class ViewBell: Sendable {
         var crowdedUntil = ContinuousClock.now
         var isBeatDue = false
         var isWatchingDeadlines = false
+        var isHurrying = false
 
         var isEmpty: Bool { prompt.isEmpty && patient.isEmpty }
 
@@ -35,6 +36,9 @@ final class ViewBell: Sendable {
     private let lastID = Atomic<UInt64>(0)
 
     init(index: UInt64) { state = Mutex(State(index: index)) }
+
+    /// While it hurries, every deadline counts as reached.
+    func setHurrying(_ isHurrying: Bool) { state.withLock { $0.isHurrying = isHurrying } }
 
     /// A view with this last entry was published.
     func ring(_ index: UInt64) {
@@ -89,8 +93,8 @@ final class ViewBell: Sendable {
         Task {
             try? await Task.sleep(for: Self.deadlinePrecision)
             wake { state in
-                let now = ContinuousClock.now
-                let late = state.take { $0.deadline.map { $0 <= now } ?? false }
+                let (now, isHurrying) = (ContinuousClock.now, state.isHurrying)
+                let late = state.take { $0.deadline.map { isHurrying || $0 <= now } ?? false }
                 state.isWatchingDeadlines = false
                 if [state.prompt, state.patient].joined().contains(where: { $0.value.deadline != nil }) {
                     watchDeadlines(&state)

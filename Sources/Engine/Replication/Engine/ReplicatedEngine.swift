@@ -261,6 +261,7 @@ extension ProposalOutcome {
                 switch rejection {
                 case .tooLarge: EngineError(.limitExceeded, "\(rejection)")
                 case .overloaded: .overloaded
+                case .cutOff: .cutOff
                 case .timedOut, .notMember: EngineError(.timeout, "\(rejection)")
                 case .stopped(.removed): .removedNode
                 case .stopped(.superseded): .supersededNode
@@ -279,6 +280,7 @@ extension EngineError {
             switch failure {
             case .tooStale, .behind: EngineError(.staleRead, "\(failure)")
             case .overloaded: .overloaded
+            case .cutOff: .cutOff
             case .timedOut, .notMember: EngineError(.timeout, "\(failure)")
             case .stopped(.removed): .removedNode
             case .stopped(.superseded): .supersededNode

@@ -78,6 +78,10 @@ extension RaftNode: LeaderLink {
         for number in numbers { endLeaseCall(number, nil) }
     }
 
+    func endLeaseCalls() {
+        for number in leaseCalls.withLock({ Array($0.waiting.keys) }) { endLeaseCall(number, nil) }
+    }
+
     func tickLeaseCalls() {
         let late = leaseCalls.withLock { $0.waiting.compactMap { $0.value.deadline < .now ? $0.key : nil } }
         for number in late { endLeaseCall(number, nil) }

@@ -385,6 +385,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         measure()
         for envelope in deferred.takeAll() { write(envelope) }
         handle(.tick)
+        if replica.isCutOff != publication.isCutOff { publishQuorum() }
         tickLeaseCalls()
         drain()
     }
@@ -524,6 +525,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         redirectLeaseCalls(nil)
         leadership.store(false, ordering: .relaxed)
         if case .shutdown = reason { return }
+        publication.setCutOff(true)
         // A closed transport cannot start, so `start` does the rest.
         guard hasStarted else { return }
         if reason == .frozen || reason == .reopening {

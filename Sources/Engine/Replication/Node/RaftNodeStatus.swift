@@ -202,6 +202,9 @@ extension RaftNode {
             return (.recovering, "the store is damaged and \(remedy)")
         }
         if replica.local.isTentative { return (.recovering, LocalNode.tentativeReason) }
+        if replica.isCutOff {
+            return (.recovering, core.leader == nil ? "there is no leader, and no quorum answers" : "no quorum answers")
+        }
         guard core.leader != nil else { return (.recovering, "there is no leader") }
         if replica.local.awaitsEpoch { return (.recovering, "the reinstatement is not committed yet") }
         if let behind = replica.local.entriesBeforeReady {

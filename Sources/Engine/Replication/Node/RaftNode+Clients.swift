@@ -1,0 +1,47 @@
+import BodyReplication
+package import Engines
+import Logging
+import NIOCore
+import Raft
+import ReplicaCore
+
+/// What clients need to choose a node: whether this one has a quorum, and which others there are.
+extension RaftNode {
+    /// Ends the waits that the replica does not hold itself. Called on the loop when its verdict has changed.
+    @inline(never)
+    func publishQuorum() {
+        guard stopReason == nil else { return }
+        let isCutOff = replica.isCutOff
+        publication.setCutOff(isCutOff)
+        bodies.setCutOff(isCutOff)
+        if isCutOff { endLeaseCalls() }
+        guard replica.local.isMember else { return }
+        logger.notice(
+            isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node can reach a quorum")
+    }
+
+    /// - Parameter endpoint: nil withdraws that of an earlier process.
+    package func announce(endpoint: String?, usesTLS: Bool) {
+        post(.event(.observed(.ownEndpoint(ClientEndpoint(address: Array((endpoint ?? "").utf8), usesTLS: usesTLS)))))
+    }
+
+    /// Where the peers reach this node, by its own configuration.
+    package var ownAddress: String? { configuration.nodes.first { $0.id == identity.node }?.address }
+
+    package func directory() async -> MemberDirectory? {
+        if isClosed { return nil }
+        return try? await loop.submit { [self] in makeDirectory() }.get()
+    }
+
+    private func makeDirectory() -> MemberDirectory {
+        let local = replica.local
+        var directory = MemberDirectory(cluster: local.cluster?.rawValue, node: identity.node.rawValue)
+        for node in local.core.configuration.members {
+            guard let endpoint = local.endpoint(of: node), let address = String(validating: endpoint.address, as: UTF8.self),
+                !address.isEmpty
+            else { continue }
+            directory.members.append((node.rawValue, address, endpoint.usesTLS, local.core.configuration.hasVoter(node)))
+        }
+        return directory
+    }
+}
