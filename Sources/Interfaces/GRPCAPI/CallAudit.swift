@@ -130,7 +130,7 @@ extension RPCOperation {
     fileprivate var changesTags: Bool {
         switch operation {
         case .setTags?: true
-        case .put?, .check?, .get?, .delete?, .setAttributes?, nil: false
+        case .put?, .check?, .checkEmpty?, .get?, .delete?, .setAttributes?, nil: false
         }
     }
 }

@@ -53,6 +53,7 @@ extension RPCOperation {
         case .delete(let delete)?: delete.subject
         case .setTags(let tagging)?: tagging.subject
         case .check(let check)?: .init(bucket: check.bucket, key: check.key, version: check.versionID)
+        case .checkEmpty(let check)?: .init(bucket: check.bucket)
         case .get(let read)?: .init(bucket: read.bucket, key: read.key)
         case .setAttributes(let update)?: .init(bucket: update.bucket, key: update.key)
         case nil: .init()

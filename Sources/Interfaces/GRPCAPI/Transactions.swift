@@ -244,6 +244,7 @@ extension MetadataService {
         case .get(let message):
             return .readObject(
                 ReadObject(bucket: try request.bucketReference(), key: try request.objectKey(), withBody: !message.withoutBody))
+        case .checkEmpty: throw .invalid("the operation is unknown to this release")
         case .check(let message):
             return .checkObject(
                 CheckObject(
@@ -285,6 +286,8 @@ private struct Step: Sendable {
                 $0.conditions.ifMatch = update.etag.isEmpty ? update.conditions.ifMatch : [update.etag]
             }
             request = try ClientRequest(putting: object, by: caller)
+        case .checkEmpty(let check):
+            request = ClientRequest(.listObjectsV2, by: caller, bucket: check.bucket, prefix: check.prefix)
         case .check(let check):
             // Tags are told by another action than the rest.
             request = try ClientRequest(
@@ -297,7 +300,7 @@ private struct Step: Sendable {
 
     var changesObject: Bool {
         switch operation {
-        case .check, .get: false
+        case .check, .checkEmpty, .get: false
         case .put, .delete, .setTags, .setAttributes: true
         }
     }

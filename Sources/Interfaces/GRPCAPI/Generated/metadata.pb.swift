@@ -48,6 +48,9 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
   /// response do not describe such a write. Writes in a transaction are always strong, as are the other exceptions in
   /// docs/consistency.md.
   case eventual // = 1
+
+  /// The level in the node's `write_consistency` setting. Earlier releases refuse it.
+  case configured // = 2
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -58,6 +61,7 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
     switch rawValue {
     case 0: self = .strong
     case 1: self = .eventual
+    case 2: self = .configured
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -66,6 +70,7 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
     switch self {
     case .strong: return 0
     case .eventual: return 1
+    case .configured: return 2
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -74,6 +79,7 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
   package static let allCases: [RPCWriteConsistency] = [
     .strong,
     .eventual,
+    .configured,
   ]
 
 }
@@ -124,6 +130,9 @@ package nonisolated struct RPCReadOptions: Sendable {
 
     /// Reads the node's current state, and does not require a quorum.
     case eventual // = 2
+
+    /// The level in the node's `read_consistency` setting. Earlier releases refuse it.
+    case configured // = 3
     case UNRECOGNIZED(Int)
 
     package init() {
@@ -135,6 +144,7 @@ package nonisolated struct RPCReadOptions: Sendable {
       case 0: self = .linearizable
       case 1: self = .boundedStaleness
       case 2: self = .eventual
+      case 3: self = .configured
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -144,6 +154,7 @@ package nonisolated struct RPCReadOptions: Sendable {
       case .linearizable: return 0
       case .boundedStaleness: return 1
       case .eventual: return 2
+      case .configured: return 3
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -153,6 +164,7 @@ package nonisolated struct RPCReadOptions: Sendable {
       .linearizable,
       .boundedStaleness,
       .eventual,
+      .configured,
     ]
 
   }
@@ -498,7 +510,8 @@ package nonisolated struct RPCExternalBody: Sendable {
 
   package var size: UInt64 = 0
 
-  /// 32 lowercase hexadecimal digits, optionally followed by `-N` for N parts. Conditions are compared with this value.
+  /// 32 or 64 lowercase hexadecimal digits, optionally followed by `-N` for N parts. Conditions are compared with this value.
+  /// 64 digits require the feature `long_etags`.
   package var etag: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1173,6 +1186,9 @@ package nonisolated struct RPCListObjectsRequest: Sendable {
   /// Sets `content` in the entries.
   package var withBodies: Bool = false
 
+  /// If set, only keys that sort before this one are listed or grouped into common prefixes. Requires the feature `end_before`.
+  package var endBefore: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1267,6 +1283,9 @@ package nonisolated struct RPCListObjectVersionsRequest: Sendable {
   package var hasRead: Bool {self._read != nil}
   /// Clears the value of `read`. Subsequent reads from it will return its default value.
   package mutating func clearRead() {self._read = nil}
+
+  /// As in ListObjectsRequest.
+  package var endBefore: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1723,9 +1742,27 @@ package nonisolated struct RPCCheck: Sendable {
   fileprivate var _conditions: RPCConditions? = nil
 }
 
+/// Fails with `PreconditionFailed` if an object's key starts with the prefix. Delete markers, the versions below them and
+/// unfinished uploads are not objects. A transaction may have 16 of these checks, which together may pass over 10,000 keys
+/// with delete markers. Requires the right to list the prefix, and the feature `check_empty`.
+package nonisolated struct RPCCheckEmpty: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  /// At most 1,024 bytes. If empty, the whole bucket is checked.
+  package var prefix: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 /// Replaces an object's attributes, like copying an object onto itself in S3. The body and tags are kept, while the storage
-/// class, redirect and access control list are removed. Not allowed in a bucket that has versioning enabled; put a new version
-/// instead.
+/// class, redirect and access control list are removed. In a versioned bucket this makes a new version that shares the body,
+/// which requires the feature `versioned_set_attributes`.
 package nonisolated struct RPCSetAttributes: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1837,6 +1874,14 @@ package nonisolated struct RPCOperation: Sendable {
     set {operation = .get(newValue)}
   }
 
+  package var checkEmpty: RPCCheckEmpty {
+    get {
+      if case .checkEmpty(let v)? = operation {return v}
+      return RPCCheckEmpty()
+    }
+    set {operation = .checkEmpty(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Operation: Equatable, Sendable {
@@ -1846,6 +1891,7 @@ package nonisolated struct RPCOperation: Sendable {
     case setTags(RPCSetObjectTagsRequest)
     case setAttributes(RPCSetAttributes)
     case get(RPCGet)
+    case checkEmpty(RPCCheckEmpty)
 
   }
 
@@ -1913,6 +1959,9 @@ package nonisolated struct RPCCommitResponse: Sendable {
 
     /// The revision that the operation made or read. 0 for a check.
     package var revision: UInt64 = 0
+
+    /// For `set_attributes`: the version that has the new attributes.
+    package var versionID: String = String()
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2016,7 +2065,7 @@ package nonisolated struct RPCChange: Sendable {
   package var revision: UInt64 = 0
 
   /// With `with_bodies`: as in a listing. It is also absent if the version has been changed or removed since, in which case a
-  /// later change follows.
+  /// later change follows. With `kinds`, it is present as long as the version has this ETag and size.
   package var content: RPCContent {
     get {_content ?? RPCContent()}
     set {_content = newValue}
@@ -2123,6 +2172,11 @@ package nonisolated struct RPCWatchResponse: Sendable {
   package var hasPosition: Bool {self._position != nil}
   /// Clears the value of `position`. Subsequent reads from it will return its default value.
   package mutating func clearPosition() {self._position = nil}
+
+  /// The changes of a transaction are consecutive and have the same `position.index`. If this is false, every transaction so far
+  /// is complete. If it is true, the one at this message's `position.index` may have more changes, and another message follows
+  /// promptly, even if the filters leave no change for it. Requires the feature `transaction_ends`.
+  package var midTransaction: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2374,6 +2428,52 @@ package nonisolated struct RPCGetFeaturesResponse: Sendable {
   /// Revisions, leases, released bodies and request ids are available. Once true, it stays true.
   package var coordination: Bool = false
 
+  /// The next five are true once every member supports them, so they also hold after a failover.
+  /// `WatchResponse.mid_transaction` is set.
+  package var transactionEnds: Bool = false
+
+  /// Listings honor `end_before`.
+  package var endBefore: Bool = false
+
+  /// Transactions accept `check_empty`.
+  package var checkEmpty: Bool = false
+
+  /// `set_attributes` works in versioned buckets.
+  package var versionedSetAttributes: Bool = false
+
+  /// An external body's ETag may have 64 digits.
+  package var longEtags: Bool = false
+
+  /// Identifies the cluster. A promotion founds a new one, with another id. Empty on a single node.
+  package var clusterID: String = String()
+
+  /// The members that have announced a gRPC endpoint to this node, ordered by id. Empty on a single node. A client may be unable
+  /// to reach them, as behind a proxy, so it should keep the endpoints that it was given.
+  package var members: [RPCMember] = []
+
+  /// The node that answers. 0 on a single node.
+  package var nodeID: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCMember: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var nodeID: UInt64 = 0
+
+  /// host:port, with an IPv6 address in brackets.
+  package var endpoint: String = String()
+
+  /// The endpoint requires TLS.
+  package var tls: Bool = false
+
+  package var voter: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -2384,7 +2484,7 @@ package nonisolated struct RPCGetFeaturesResponse: Sendable {
 fileprivate nonisolated let _protobuf_package = "rustfs.metadata.v1"
 
 nonisolated extension RPCWriteConsistency: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0STRONG\0\u{1}EVENTUAL\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0STRONG\0\u{1}EVENTUAL\0\u{1}CONFIGURED\0")
 }
 
 nonisolated extension RPCPosition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2468,7 +2568,7 @@ nonisolated extension RPCReadOptions: SwiftProtobuf.Message, SwiftProtobuf._Mess
 }
 
 nonisolated extension RPCReadOptions.Consistency: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0LINEARIZABLE\0\u{1}BOUNDED_STALENESS\0\u{1}EVENTUAL\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0LINEARIZABLE\0\u{1}BOUNDED_STALENESS\0\u{1}EVENTUAL\0\u{1}CONFIGURED\0")
 }
 
 nonisolated extension RPCMoment: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -4207,7 +4307,7 @@ nonisolated extension RPCSetObjectTagsResponse: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListObjectsRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0\u{3}as_of\0\u{3}with_bodies\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0\u{3}as_of\0\u{3}with_bodies\0\u{3}end_before\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4223,6 +4323,7 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
       case 6: try { try decoder.decodeSingularMessageField(value: &self._read) }()
       case 7: try { try decoder.decodeSingularMessageField(value: &self._asOf) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.withBodies) }()
+      case 9: try { try decoder.decodeSingularStringField(value: &self.endBefore) }()
       default: break
       }
     }
@@ -4257,6 +4358,9 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
     if self.withBodies != false {
       try visitor.visitSingularBoolField(value: self.withBodies, fieldNumber: 8)
     }
+    if !self.endBefore.isEmpty {
+      try visitor.visitSingularStringField(value: self.endBefore, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4269,6 +4373,7 @@ nonisolated extension RPCListObjectsRequest: SwiftProtobuf.Message, SwiftProtobu
     if lhs._read != rhs._read {return false}
     if lhs._asOf != rhs._asOf {return false}
     if lhs.withBodies != rhs.withBodies {return false}
+    if lhs.endBefore != rhs.endBefore {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4384,7 +4489,7 @@ nonisolated extension RPCListObjectsResponse.Entry: SwiftProtobuf.Message, Swift
 
 nonisolated extension RPCListObjectVersionsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListObjectVersionsRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}start_after\0\u{1}limit\0\u{1}read\0\u{3}end_before\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4398,6 +4503,7 @@ nonisolated extension RPCListObjectVersionsRequest: SwiftProtobuf.Message, Swift
       case 4: try { try decoder.decodeSingularStringField(value: &self.startAfter) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._read) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.endBefore) }()
       default: break
       }
     }
@@ -4426,6 +4532,9 @@ nonisolated extension RPCListObjectVersionsRequest: SwiftProtobuf.Message, Swift
     try { if let v = self._read {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
     } }()
+    if !self.endBefore.isEmpty {
+      try visitor.visitSingularStringField(value: self.endBefore, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4436,6 +4545,7 @@ nonisolated extension RPCListObjectVersionsRequest: SwiftProtobuf.Message, Swift
     if lhs.startAfter != rhs.startAfter {return false}
     if lhs.limit != rhs.limit {return false}
     if lhs._read != rhs._read {return false}
+    if lhs.endBefore != rhs.endBefore {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5222,6 +5332,41 @@ nonisolated extension RPCCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
   }
 }
 
+nonisolated extension RPCCheckEmpty: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CheckEmpty"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.prefix) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.prefix.isEmpty {
+      try visitor.visitSingularStringField(value: self.prefix, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCCheckEmpty, rhs: RPCCheckEmpty) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.prefix != rhs.prefix {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension RPCSetAttributes: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetAttributes"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}etag\0\u{1}attributes\0\u{1}conditions\0")
@@ -5318,7 +5463,7 @@ nonisolated extension RPCGet: SwiftProtobuf.Message, SwiftProtobuf._MessageImple
 
 nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Operation"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}check\0\u{1}put\0\u{1}delete\0\u{3}set_tags\0\u{3}set_attributes\0\u{1}get\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}check\0\u{1}put\0\u{1}delete\0\u{3}set_tags\0\u{3}set_attributes\0\u{1}get\0\u{3}check_empty\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5404,6 +5549,19 @@ nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._Messag
           self.operation = .get(v)
         }
       }()
+      case 7: try {
+        var v: RPCCheckEmpty?
+        var hadOneofValue = false
+        if let current = self.operation {
+          hadOneofValue = true
+          if case .checkEmpty(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.operation = .checkEmpty(v)
+        }
+      }()
       default: break
       }
     }
@@ -5438,6 +5596,10 @@ nonisolated extension RPCOperation: SwiftProtobuf.Message, SwiftProtobuf._Messag
     case .get?: try {
       guard case .get(let v)? = self.operation else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .checkEmpty?: try {
+      guard case .checkEmpty(let v)? = self.operation else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
     }()
     case nil: break
     }
@@ -5518,7 +5680,7 @@ nonisolated extension RPCCommitResponse: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = RPCCommitResponse.protoMessageName + ".Result"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}put\0\u{1}delete\0\u{1}get\0\u{1}revision\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}put\0\u{1}delete\0\u{1}get\0\u{1}revision\0\u{3}version_id\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5566,6 +5728,7 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
         }
       }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.versionID) }()
       default: break
       }
     }
@@ -5594,12 +5757,16 @@ nonisolated extension RPCCommitResponse.Result: SwiftProtobuf.Message, SwiftProt
     if self.revision != 0 {
       try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
     }
+    if !self.versionID.isEmpty {
+      try visitor.visitSingularStringField(value: self.versionID, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCCommitResponse.Result, rhs: RPCCommitResponse.Result) -> Bool {
     if lhs.result != rhs.result {return false}
     if lhs.revision != rhs.revision {return false}
+    if lhs.versionID != rhs.versionID {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5774,7 +5941,7 @@ nonisolated extension RPCChange.Kind: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension RPCWatchResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}changes\0\u{1}position\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}changes\0\u{1}position\0\u{3}mid_transaction\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5784,6 +5951,7 @@ nonisolated extension RPCWatchResponse: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.changes) }()
       case 2: try { try decoder.decodeSingularMessageField(value: &self._position) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.midTransaction) }()
       default: break
       }
     }
@@ -5800,12 +5968,16 @@ nonisolated extension RPCWatchResponse: SwiftProtobuf.Message, SwiftProtobuf._Me
     try { if let v = self._position {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
     } }()
+    if self.midTransaction != false {
+      try visitor.visitSingularBoolField(value: self.midTransaction, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCWatchResponse, rhs: RPCWatchResponse) -> Bool {
     if lhs.changes != rhs.changes {return false}
     if lhs._position != rhs._position {return false}
+    if lhs.midTransaction != rhs.midTransaction {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -6367,7 +6539,7 @@ nonisolated extension RPCGetFeaturesRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFeaturesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0\u{3}transaction_ends\0\u{3}end_before\0\u{3}check_empty\0\u{3}versioned_set_attributes\0\u{3}long_etags\0\u{4}\u{4}cluster_id\0\u{1}members\0\u{3}node_id\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6376,6 +6548,14 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBoolField(value: &self.coordination) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.transactionEnds) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.endBefore) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.checkEmpty) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.versionedSetAttributes) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.longEtags) }()
+      case 10: try { try decoder.decodeSingularStringField(value: &self.clusterID) }()
+      case 11: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
+      case 12: try { try decoder.decodeSingularUInt64Field(value: &self.nodeID) }()
       default: break
       }
     }
@@ -6385,11 +6565,88 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
     if self.coordination != false {
       try visitor.visitSingularBoolField(value: self.coordination, fieldNumber: 1)
     }
+    if self.transactionEnds != false {
+      try visitor.visitSingularBoolField(value: self.transactionEnds, fieldNumber: 2)
+    }
+    if self.endBefore != false {
+      try visitor.visitSingularBoolField(value: self.endBefore, fieldNumber: 3)
+    }
+    if self.checkEmpty != false {
+      try visitor.visitSingularBoolField(value: self.checkEmpty, fieldNumber: 4)
+    }
+    if self.versionedSetAttributes != false {
+      try visitor.visitSingularBoolField(value: self.versionedSetAttributes, fieldNumber: 5)
+    }
+    if self.longEtags != false {
+      try visitor.visitSingularBoolField(value: self.longEtags, fieldNumber: 6)
+    }
+    if !self.clusterID.isEmpty {
+      try visitor.visitSingularStringField(value: self.clusterID, fieldNumber: 10)
+    }
+    if !self.members.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.members, fieldNumber: 11)
+    }
+    if self.nodeID != 0 {
+      try visitor.visitSingularUInt64Field(value: self.nodeID, fieldNumber: 12)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: RPCGetFeaturesResponse, rhs: RPCGetFeaturesResponse) -> Bool {
     if lhs.coordination != rhs.coordination {return false}
+    if lhs.transactionEnds != rhs.transactionEnds {return false}
+    if lhs.endBefore != rhs.endBefore {return false}
+    if lhs.checkEmpty != rhs.checkEmpty {return false}
+    if lhs.versionedSetAttributes != rhs.versionedSetAttributes {return false}
+    if lhs.longEtags != rhs.longEtags {return false}
+    if lhs.clusterID != rhs.clusterID {return false}
+    if lhs.members != rhs.members {return false}
+    if lhs.nodeID != rhs.nodeID {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCMember: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Member"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}node_id\0\u{1}endpoint\0\u{1}tls\0\u{1}voter\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.nodeID) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.endpoint) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.tls) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.voter) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.nodeID != 0 {
+      try visitor.visitSingularUInt64Field(value: self.nodeID, fieldNumber: 1)
+    }
+    if !self.endpoint.isEmpty {
+      try visitor.visitSingularStringField(value: self.endpoint, fieldNumber: 2)
+    }
+    if self.tls != false {
+      try visitor.visitSingularBoolField(value: self.tls, fieldNumber: 3)
+    }
+    if self.voter != false {
+      try visitor.visitSingularBoolField(value: self.voter, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCMember, rhs: RPCMember) -> Bool {
+    if lhs.nodeID != rhs.nodeID {return false}
+    if lhs.endpoint != rhs.endpoint {return false}
+    if lhs.tls != rhs.tls {return false}
+    if lhs.voter != rhs.voter {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -4,6 +4,7 @@ from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
+CONFIGURED: WriteConsistency
 DESCRIPTOR: _descriptor.FileDescriptor
 EVENTUAL: WriteConsistency
 STRONG: WriteConsistency
@@ -136,6 +137,14 @@ class Check(_message.Message):
     version_id: str
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., version_id: _Optional[str] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ...) -> None: ...
 
+class CheckEmpty(_message.Message):
+    __slots__ = ["bucket", "prefix"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    prefix: str
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ...) -> None: ...
+
 class CommitRequest(_message.Message):
     __slots__ = ["operations"]
     OPERATIONS_FIELD_NUMBER: _ClassVar[int]
@@ -145,16 +154,18 @@ class CommitRequest(_message.Message):
 class CommitResponse(_message.Message):
     __slots__ = ["applied_index", "results"]
     class Result(_message.Message):
-        __slots__ = ["delete", "get", "put", "revision"]
+        __slots__ = ["delete", "get", "put", "revision", "version_id"]
         DELETE_FIELD_NUMBER: _ClassVar[int]
         GET_FIELD_NUMBER: _ClassVar[int]
         PUT_FIELD_NUMBER: _ClassVar[int]
         REVISION_FIELD_NUMBER: _ClassVar[int]
+        VERSION_ID_FIELD_NUMBER: _ClassVar[int]
         delete: DeleteObjectResponse
         get: GetObjectResponse
         put: PutObjectResponse
         revision: int
-        def __init__(self, put: _Optional[_Union[PutObjectResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectResponse, _Mapping]] = ..., get: _Optional[_Union[GetObjectResponse, _Mapping]] = ..., revision: _Optional[int] = ...) -> None: ...
+        version_id: str
+        def __init__(self, put: _Optional[_Union[PutObjectResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectResponse, _Mapping]] = ..., get: _Optional[_Union[GetObjectResponse, _Mapping]] = ..., revision: _Optional[int] = ..., version_id: _Optional[str] = ...) -> None: ...
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     applied_index: int
@@ -328,10 +339,26 @@ class GetFeaturesRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetFeaturesResponse(_message.Message):
-    __slots__ = ["coordination"]
+    __slots__ = ["check_empty", "cluster_id", "coordination", "end_before", "long_etags", "members", "node_id", "transaction_ends", "versioned_set_attributes"]
+    CHECK_EMPTY_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COORDINATION_FIELD_NUMBER: _ClassVar[int]
+    END_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    LONG_ETAGS_FIELD_NUMBER: _ClassVar[int]
+    MEMBERS_FIELD_NUMBER: _ClassVar[int]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_ENDS_FIELD_NUMBER: _ClassVar[int]
+    VERSIONED_SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
+    check_empty: bool
+    cluster_id: str
     coordination: bool
-    def __init__(self, coordination: bool = ...) -> None: ...
+    end_before: bool
+    long_etags: bool
+    members: _containers.RepeatedCompositeFieldContainer[Member]
+    node_id: int
+    transaction_ends: bool
+    versioned_set_attributes: bool
+    def __init__(self, coordination: bool = ..., transaction_ends: bool = ..., end_before: bool = ..., check_empty: bool = ..., versioned_set_attributes: bool = ..., long_etags: bool = ..., cluster_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ...) -> None: ...
 
 class GetLeaseRequest(_message.Message):
     __slots__ = ["lease", "with_objects"]
@@ -465,20 +492,22 @@ class ListMultipartUploadsResponse(_message.Message):
     def __init__(self, uploads: _Optional[_Iterable[_Union[ListMultipartUploadsResponse.Entry, _Mapping]]] = ..., is_truncated: bool = ...) -> None: ...
 
 class ListObjectVersionsRequest(_message.Message):
-    __slots__ = ["bucket", "delimiter", "limit", "prefix", "read", "start_after"]
+    __slots__ = ["bucket", "delimiter", "end_before", "limit", "prefix", "read", "start_after"]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     DELIMITER_FIELD_NUMBER: _ClassVar[int]
+    END_BEFORE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     READ_FIELD_NUMBER: _ClassVar[int]
     START_AFTER_FIELD_NUMBER: _ClassVar[int]
     bucket: str
     delimiter: str
+    end_before: str
     limit: int
     prefix: str
     read: ReadOptions
     start_after: str
-    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., end_before: _Optional[str] = ...) -> None: ...
 
 class ListObjectVersionsResponse(_message.Message):
     __slots__ = ["common_prefixes", "position", "versions"]
@@ -510,10 +539,11 @@ class ListObjectVersionsResponse(_message.Message):
     def __init__(self, versions: _Optional[_Iterable[_Union[ListObjectVersionsResponse.Entry, _Mapping]]] = ..., common_prefixes: _Optional[_Iterable[str]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
 
 class ListObjectsRequest(_message.Message):
-    __slots__ = ["as_of", "bucket", "delimiter", "limit", "prefix", "read", "start_after", "with_bodies"]
+    __slots__ = ["as_of", "bucket", "delimiter", "end_before", "limit", "prefix", "read", "start_after", "with_bodies"]
     AS_OF_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     DELIMITER_FIELD_NUMBER: _ClassVar[int]
+    END_BEFORE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     READ_FIELD_NUMBER: _ClassVar[int]
@@ -522,12 +552,13 @@ class ListObjectsRequest(_message.Message):
     as_of: Moment
     bucket: str
     delimiter: str
+    end_before: str
     limit: int
     prefix: str
     read: ReadOptions
     start_after: str
     with_bodies: bool
-    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., as_of: _Optional[_Union[Moment, _Mapping]] = ..., with_bodies: bool = ...) -> None: ...
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., delimiter: _Optional[str] = ..., start_after: _Optional[str] = ..., limit: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., as_of: _Optional[_Union[Moment, _Mapping]] = ..., with_bodies: bool = ..., end_before: _Optional[str] = ...) -> None: ...
 
 class ListObjectsResponse(_message.Message):
     __slots__ = ["common_prefixes", "objects", "position"]
@@ -587,6 +618,18 @@ class ListReleasedBodiesResponse(_message.Message):
     bodies: _containers.RepeatedCompositeFieldContainer[ReleasedBody]
     queue_length: int
     def __init__(self, bodies: _Optional[_Iterable[_Union[ReleasedBody, _Mapping]]] = ..., queue_length: _Optional[int] = ...) -> None: ...
+
+class Member(_message.Message):
+    __slots__ = ["endpoint", "node_id", "tls", "voter"]
+    ENDPOINT_FIELD_NUMBER: _ClassVar[int]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    TLS_FIELD_NUMBER: _ClassVar[int]
+    VOTER_FIELD_NUMBER: _ClassVar[int]
+    endpoint: str
+    node_id: int
+    tls: bool
+    voter: bool
+    def __init__(self, node_id: _Optional[int] = ..., endpoint: _Optional[str] = ..., tls: bool = ..., voter: bool = ...) -> None: ...
 
 class Moment(_message.Message):
     __slots__ = ["index", "time_ms"]
@@ -649,7 +692,8 @@ class ObjectToPut(_message.Message):
     def __init__(self, bucket: _Optional[str] = ..., key: _Optional[str] = ..., attributes: _Optional[_Union[Attributes, _Mapping]] = ..., conditions: _Optional[_Union[Conditions, _Mapping]] = ..., lease: _Optional[int] = ..., modified_ms: _Optional[int] = ...) -> None: ...
 
 class Operation(_message.Message):
-    __slots__ = ["check", "delete", "get", "put", "set_attributes", "set_tags"]
+    __slots__ = ["check", "check_empty", "delete", "get", "put", "set_attributes", "set_tags"]
+    CHECK_EMPTY_FIELD_NUMBER: _ClassVar[int]
     CHECK_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
@@ -657,12 +701,13 @@ class Operation(_message.Message):
     SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     SET_TAGS_FIELD_NUMBER: _ClassVar[int]
     check: Check
+    check_empty: CheckEmpty
     delete: DeleteObjectRequest
     get: Get
     put: PutObjectRequest
     set_attributes: SetAttributes
     set_tags: SetObjectTagsRequest
-    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ..., set_attributes: _Optional[_Union[SetAttributes, _Mapping]] = ..., get: _Optional[_Union[Get, _Mapping]] = ...) -> None: ...
+    def __init__(self, check: _Optional[_Union[Check, _Mapping]] = ..., put: _Optional[_Union[PutObjectRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteObjectRequest, _Mapping]] = ..., set_tags: _Optional[_Union[SetObjectTagsRequest, _Mapping]] = ..., set_attributes: _Optional[_Union[SetAttributes, _Mapping]] = ..., get: _Optional[_Union[Get, _Mapping]] = ..., check_empty: _Optional[_Union[CheckEmpty, _Mapping]] = ...) -> None: ...
 
 class Part(_message.Message):
     __slots__ = ["etag", "number", "size"]
@@ -715,6 +760,7 @@ class ReadOptions(_message.Message):
     class Consistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     BOUNDED_STALENESS: ReadOptions.Consistency
+    CONFIGURED: ReadOptions.Consistency
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     EVENTUAL: ReadOptions.Consistency
     LINEARIZABLE: ReadOptions.Consistency
@@ -913,12 +959,14 @@ class WatchRequest(_message.Message):
     def __init__(self, after: _Optional[_Union[Position, _Mapping]] = ..., from_oldest: bool = ..., buckets: _Optional[_Iterable[str]] = ..., prefixes: _Optional[_Iterable[str]] = ..., progress_interval_ms: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[Change.Kind, str]]] = ..., with_bodies: bool = ..., contender_prefix: _Optional[str] = ...) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["changes", "position"]
+    __slots__ = ["changes", "mid_transaction", "position"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
+    MID_TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
     changes: _containers.RepeatedCompositeFieldContainer[Change]
+    mid_transaction: bool
     position: Position
-    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., position: _Optional[_Union[Position, _Mapping]] = ...) -> None: ...
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., position: _Optional[_Union[Position, _Mapping]] = ..., mid_transaction: bool = ...) -> None: ...
 
 class WriteConsistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
