@@ -10,13 +10,15 @@ package import MetadataState
 package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package let engine: Engine
     package let credentials: S3CredentialStore
+    package let levels: LevelSettings
     private let region: String
     private let documents = DocumentCache()
     private let workers = AccountWorkers()
     private let editor: AccessEditor<Engine>
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
-    package init(engine: Engine, credentials: S3CredentialStore, region: String) {
+    package init(engine: Engine, credentials: S3CredentialStore, region: String, levels: LevelSettings = LevelSettings()) {
+        self.levels = levels
         self.region = region
         self.engine = engine
         editor = AccessEditor(engine)
@@ -101,6 +103,10 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             documents: bucket.documents, held: held, access: access, scope: scope(of: request, including: owner),
             grounds: grounds, caller: request.identity.recorded)
         right.refusesPublicACLs = rules.publicAccessBlock.contains(.blockPublicACLs)
+        if request.isWeak {
+            let isOwner = rules.admitsAsOwner(request.identity, of: bucket.owner)
+            right.ageMillisecondsMax = isOwner ? BucketRight.anyAge : levels.permissionAgeMillisecondsMax
+        }
         switch rules.decide(request, to: bucket.name, of: bucket.owner) {
         case .refused: return nil
         case .admitted: break
@@ -115,10 +121,36 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     /// - Throws: `AccessDenied`, `NoSuchBucket`, what the engine throws.
     package func right(of request: ClientRequest) async throws(S3Error) -> BucketRight {
-        if request.bucket.isEmpty || request.operation == .createBucket { return try await rightToService(of: request) }
+        if request.isWeak, let found = try await weakRight(of: request) { return found }
+        return try await right(of: request, read: .linearizable)
+    }
+
+    /// Decides a weak request by the oldest state that may admit it. Nil: only the newest state can tell.
+    private func weakRight(of request: ClientRequest) async throws(S3Error) -> BucketRight? {
+        if request.opensToOthers { return nil }
+        if request.identity.isRoot, let found = try? await right(of: request, read: .eventual),
+            found.ageMillisecondsMax == BucketRight.anyAge
+        {
+            return found
+        }
+        let age = UInt64(levels.permissionAgeMillisecondsMax)
+        // A write must name its grounds, so that it is never applied after a revocation.
+        guard age > 0, request.write == .strong || engine.canStore(.accessScopes) else { return nil }
+        do throws(S3Error) {
+            return try await right(of: request, read: ReadOptions(.boundedStaleness(maxStalenessMilliseconds: age)))
+        } catch {
+            if error.status.code >= 500 { throw error }
+            return nil
+        }
+    }
+
+    private func right(of request: ClientRequest, read: ReadOptions) async throws(S3Error) -> BucketRight {
+        if request.bucket.isEmpty || request.operation == .createBucket {
+            return try await rightToService(of: request, read: read)
+        }
         try BucketName.validate(request.bucket)
         let (bucket, compiled) = try await request.answering { () async throws(EngineError) in
-            try await lookUp(request.bucket, read: .linearizable)
+            try await lookUp(request.bucket, read: read)
         }
         try Self.check(bucket.owner, expectedBy: request)
         if bucket.documents == nil, bucket.owner.canonicalID != request.identity.owner.canonicalID { throw .accessDenied() }
@@ -133,7 +165,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     /// Decides what only the object can tell: by its owner, its access control list, its tags. Each operation that reads or
     /// changes an object that is there asks this before it answers; `ObjectOperations.objectInfo` does. A refusal needs no
-    /// confirmation: the object was read from the newest state, which has the documents of the right.
+    /// confirmation: the object was read from a state of the request's level, which has the documents of the right.
     /// - Parameter newTags: that the object is to get from the request's document.
     /// - Throws: `AccessDenied`.
     package func check(_ object: ObjectInfo, for request: ClientRequest, newTags: [ResourceTag]? = nil) throws(S3Error) {
@@ -270,25 +302,31 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     package static var repetitionCountMax: Int { 64 }
 
-    /// By the newest state. The operation finds out whether that has changed since.
+    /// By the newest state, or one that a weak request may use. The operation finds out whether that has changed since.
     package func decidedAgain(_ request: ClientRequest) async throws(S3Error) -> ClientRequest {
+        if request.isWeak, let found = try await weakRight(of: request) {
+            var admitted = request
+            admitted.admit(found)
+            return admitted
+        }
         try await engine.awaitNewest()
         // First the version, then the decision: if the operation finds that version, nothing has changed since.
         let versions = engine.accessRecords.versions
         let hasGrounds = engine.canStore(.accessScopes)
         var request = try await renewed(request)
-        var right = try await right(of: request)
+        var right = try await right(of: request, read: .linearizable)
         if !hasGrounds, request.identity.recorded != nil || right.documents != nil { right.access = versions?[right.scope] }
         request.admit(right)
         return request
     }
 
     /// The right to list the account's buckets, to make one, and to the account's public access block.
-    private func rightToService(of request: ClientRequest) async throws(S3Error) -> BucketRight {
+    private func rightToService(of request: ClientRequest, read: ReadOptions) async throws(S3Error) -> BucketRight {
         let owner = request.identity.owner
         var right = BucketRight(bucketOwner: owner)
         if request.identity.isRoot { return right }
-        try await engine.awaitNewest()
+        do throws(EngineError) { _ = try await engine.awaitRead(read) } catch { throw S3Error(error) }
+        if request.isWeak { right.ageMillisecondsMax = levels.permissionAgeMillisecondsMax }
         let request = try await renewed(request)
         right.basis = BucketRight.Basis(
             scope: scope(of: request), grounds: grounds(of: request.identity), caller: request.identity.recorded)

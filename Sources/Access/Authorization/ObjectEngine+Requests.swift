@@ -7,9 +7,16 @@ extension ObjectEngine {
     package func write<Change: WriteRequest>(
         _ change: Change, consistency: WriteConsistency = .strong, for request: ClientRequest
     ) async throws(S3Error) -> Change.Reply {
-        do throws(EngineError) { return try await write(change, consistency: consistency) } catch {
+        let reply: Change.Reply
+        do throws(EngineError) { reply = try await write(change, consistency: consistency) } catch {
             throw S3Error(error, for: request)
         }
+        if case .eventual = consistency,
+            (reply as? PutObjectResult)?.isEventual == true || (reply as? DeleteObjectResult)?.isEventual == true
+        {
+            request.noteEventualWrite()
+        }
+        return reply
     }
 
     /// As `commit`, but throws if the request id is the reason for a refusal, which is then about none of the changes.

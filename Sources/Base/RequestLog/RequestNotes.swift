@@ -23,6 +23,7 @@ package final class RequestNotes: Sendable {
         /// Set once the caller is authenticated. The interface chooses the type.
         package var caller: (any Sendable)?
         package var subject: Subject?
+        package var level: AnsweredLevel?
         package var isAudited = false
         package var deleteMarker: RequestRecord.MarkerChange?
     }

@@ -88,6 +88,8 @@ struct ReplicationKeys {
     var snapshotDirectory: Located<String>
     var readConsistency: Replication.DefaultReadLevel
     var stalenessMillisecondsMax: Int
+    var writeConsistency: Replication.DefaultWriteLevel
+    var permissionAgeMillisecondsMax: Int
     var writeQuorum: Replication.WriteQuorum
     var batchSizeMax: Int
     var batchTimeoutMilliseconds: Int
@@ -135,6 +137,9 @@ struct ReplicationKeys {
         readConsistency = section.value("read_consistency", .choice(), default: .linearizable).value
         stalenessMillisecondsMax =
             section.value("max_staleness_ms", .duration(1...3_600_000, in: .milliseconds), default: 1000).value
+        writeConsistency = section.value("write_consistency", .choice(), default: .strong).value
+        permissionAgeMillisecondsMax =
+            section.value("max_permission_age_ms", .duration(0...604_800_000, in: .milliseconds), default: 0).value
         writeQuorum = section.value("write_quorum", .choice(), default: .majority).value
         batchSizeMax = section.value("max_batch_size", .integer(1...10_000), default: 100).value
         batchTimeoutMilliseconds =
@@ -167,7 +172,9 @@ struct ReplicationKeys {
                 snapshotIntervalSeconds: snapshotIntervalSeconds, snapshotRateMebibytes: snapshotRate,
                 logEntriesMax: logEntriesMax,
                 logDirectory: logDirectory.value, snapshotDirectory: snapshotDirectory.value),
-            readConsistency: readConsistency, stalenessMillisecondsMax: stalenessMillisecondsMax, writeQuorum: writeQuorum,
+            readConsistency: readConsistency, stalenessMillisecondsMax: stalenessMillisecondsMax,
+            writeConsistency: writeConsistency, permissionAgeMillisecondsMax: permissionAgeMillisecondsMax,
+            writeQuorum: writeQuorum,
             batchSizeMax: batchSizeMax, batchTimeoutMilliseconds: batchTimeoutMilliseconds,
             requestTimeoutMilliseconds: requestTimeoutMilliseconds, listenAddress: listenAddress?.value ?? ownAddress,
             clusterVersionMax: clusterVersionMax, bodies: bodies, security: security.value)

@@ -182,6 +182,7 @@ extension ServerConfiguration {
             case boundedStaleness = "bounded_staleness"
             case eventual
         }
+        package enum DefaultWriteLevel: String, Sendable, CaseIterable { case strong, eventual }
         package enum WriteQuorum: String, Sendable, CaseIterable { case majority, all }
         /// Mutual TLS between the nodes: PEM files, readable when the configuration was loaded.
         package struct TLS: Sendable, Equatable {
@@ -216,6 +217,9 @@ extension ServerConfiguration {
         package var readConsistency: DefaultReadLevel
         /// The bound that `.boundedStaleness` promises.
         package var stalenessMillisecondsMax: Int
+        package var writeConsistency: DefaultWriteLevel
+        /// How old the permissions may be that admit a weak request.
+        package var permissionAgeMillisecondsMax: Int
         package var writeQuorum: WriteQuorum
         package var batchSizeMax: Int
         package var batchTimeoutMilliseconds: Int

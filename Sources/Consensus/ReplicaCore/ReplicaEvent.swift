@@ -102,13 +102,16 @@ package struct Proposal: Sendable, Hashable {
     package var operation: [UInt8]
     package var level: WriteLevel
     package var mayHaveLargeOutcome: Bool
+    /// For an eventual write: the state that would accept it. If a setting may have changed since, it waits for its outcome.
+    package var checkedAt: LogIndex?
     /// When the caller has to be told something.
     package var deadline: ClockReading
 
     package init(
         token: RequestToken, kind: SessionOperation.Kind = .metadata, operation: [UInt8], level: WriteLevel = .majority,
-        mayHaveLargeOutcome: Bool = false, deadline: ClockReading
+        mayHaveLargeOutcome: Bool = false, checkedAt: LogIndex? = nil, deadline: ClockReading
     ) {
+        self.checkedAt = checkedAt
         self.mayHaveLargeOutcome = mayHaveLargeOutcome
         self.token = token
         self.kind = kind

@@ -69,7 +69,7 @@ extension MetadataChange {
         case .success(.batch?): preconditionFailure("one change was answered as a batch")
         case .success(nil):
             guard let predictedReply else { preconditionFailure("a strong write was answered before it was applied") }
-            return .success(predictedReply)
+            return .success(predictedReply.asEventual)
         }
     }
 }

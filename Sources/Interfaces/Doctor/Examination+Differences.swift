@@ -10,6 +10,7 @@ extension Examination {
         "stores[].storage_class", "stores[].keep_days", "metadata.change_feed.", "metadata.replication.write_quorum",
         "openid.providers[].issuer", "openid.providers[].client_ids", "notifications.webhooks[].name",
         "notifications.webhooks[].url", "read_through.url", "read_through.buckets",
+        "metadata.replication.max_permission_age_ms",
     ]
     /// Suffixes of the keys that say who and where a node is.
     private static let ownKeys = [

@@ -35,7 +35,7 @@ extension MetadataService {
         answer(
             context,
             UnaryCall(request: { caller throws(S3Error) in
-                ClientRequest(.headBucket, by: caller, bucket: message.bucket, read: try ReadOptions(message.read))
+                ClientRequest(.headBucket, by: caller, bucket: message.bucket, read: try readOptions(message.read))
             }) { request throws(S3Error) in
                 let bucket = try request.bucketReference()
                 let info = try await request.answering { () async throws(EngineError) in

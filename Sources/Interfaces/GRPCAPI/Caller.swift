@@ -139,7 +139,8 @@ extension ClientRequest {
         self.init(
             operation, bucket: bucket, key: Array(key.utf8), by: caller.identity, from: origin,
             nowMilliseconds: caller.nowMilliseconds)
-        (self.read, versionText) = (read, versionID.isEmpty ? nil : versionID)
+        versionText = versionID.isEmpty ? nil : versionID
+        ask(read: read, by: caller)
         attempt = caller.attempt
         if let prefix { options[.prefix] = prefix }
         // No call gives tags to a bucket, and none is decided a second time for them.
@@ -154,10 +155,10 @@ extension ClientRequest {
         return request
     }
 
-    /// A write with a request id is always strong, because only applying it shows whether it is a duplicate.
-    mutating func acknowledge(_ consistency: RPCWriteConsistency) throws(S3Error) {
-        write = try WriteConsistency(consistency)
-        if attempt != nil { write = .strong }
+    /// A call that asks for a weak level learns from its trailers which one it got.
+    mutating func ask(read: ReadOptions = .linearizable, write: WriteConsistency = .strong, by caller: Caller) {
+        ask(read: read, write: write)
+        if let level { caller.context.notes.withFacts { $0.level = level } }
     }
 
     /// The same of a moment of the past.

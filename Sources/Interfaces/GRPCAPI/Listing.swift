@@ -26,7 +26,7 @@ extension MetadataService {
         try await streaming { () async throws(S3Error) in
             let request = try ClientRequest(
                 .listObjectsV2, by: try await newestCaller(context), bucket: message.bucket, prefix: message.prefix,
-                read: try ReadOptions(message.read)
+                read: try readOptions(message.read)
             ).limited(to: message.limit, delimiter: message.delimiter).asOf(message.hasAsOf ? message.asOf : nil)
             // Only before the first page can the right turn out to rest on what has changed: all pages are of one state.
             end = try await permittedInTurn(request, context) { request throws(S3Error) in
@@ -106,7 +106,7 @@ extension MetadataService {
         do throws(S3Error) {
             let request = ClientRequest(
                 .listObjectVersions, by: try await newestCaller(context), bucket: message.bucket,
-                prefix: message.prefix, read: try ReadOptions(message.read)
+                prefix: message.prefix, read: try readOptions(message.read)
             ).limited(to: message.limit, delimiter: message.delimiter)
             end = try await permittedInTurn(request, context) { request throws(S3Error) in
                 var remaining = message.limit == 0 ? UInt64.max : message.limit

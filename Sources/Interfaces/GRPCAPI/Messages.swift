@@ -15,8 +15,9 @@ extension S3Error {
     }
 }
 
-extension ReadOptions {
-    init(_ message: RPCReadOptions) throws(S3Error) {
+/// Proto3 cannot tell an absent level from the strong one, so the node's defaults apply only to calls that ask for them.
+extension MetadataService {
+    func readOptions(_ message: RPCReadOptions) throws(S3Error) -> ReadOptions {
         let consistency: ReadLevel
         switch message.consistency {
         case .linearizable: consistency = .linearizable
@@ -24,17 +25,17 @@ extension ReadOptions {
         case .boundedStaleness:
             guard message.maxStalenessMs > 0 else { throw .invalid("max_staleness_ms must be greater than 0") }
             consistency = .boundedStaleness(maxStalenessMilliseconds: UInt64(message.maxStalenessMs))
+        case .configured: consistency = access.levels.read
         case .UNRECOGNIZED: throw .invalid("unknown consistency level")
         }
-        self.init(consistency, minimumIndex: message.minIndex)
+        return ReadOptions(consistency, minimumIndex: message.minIndex)
     }
-}
 
-extension WriteConsistency {
-    init(_ message: RPCWriteConsistency) throws(S3Error) {
+    func writeLevel(_ message: RPCWriteConsistency) throws(S3Error) -> WriteConsistency {
         switch message {
-        case .strong: self = .strong
-        case .eventual: self = .eventual
+        case .strong: return .strong
+        case .eventual: return .eventual
+        case .configured: return access.levels.write
         case .UNRECOGNIZED: throw .invalid("unknown consistency level")
         }
     }

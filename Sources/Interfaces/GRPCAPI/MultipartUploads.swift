@@ -161,7 +161,7 @@ extension MetadataService {
             context,
             UnaryCall(request: { caller throws(S3Error) in
                 var request = ClientRequest(.listParts, by: caller, of: message.upload)
-                request.read = try ReadOptions(message.read)
+                request.ask(read: try readOptions(message.read), by: caller)
                 return request
             }) { request throws(S3Error) in
                 let upload = try request.uploadReference()
@@ -186,7 +186,7 @@ extension MetadataService {
             UnaryCall(request: { caller throws(S3Error) in
                 ClientRequest(
                     .listMultipartUploads, by: caller, bucket: message.bucket, prefix: message.prefix,
-                    read: try ReadOptions(message.read))
+                    read: try readOptions(message.read))
             }) { request throws(S3Error) in
                 let marker = UploadID(text: message.startAfter.uploadID)
                 guard marker != nil || message.startAfter.uploadID.isEmpty else { throw .invalid("start_after is invalid") }

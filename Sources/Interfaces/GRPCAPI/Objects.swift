@@ -18,7 +18,7 @@ extension MetadataService {
                 byteCount: UInt64(message.data.count),
                 request: { caller throws(S3Error) in
                     var request = try ClientRequest(putting: message.object, by: caller)
-                    try request.acknowledge(message.consistency)
+                    request.ask(write: try writeLevel(message.consistency), by: caller)
                     return request
                 },
                 later: { request throws(S3Error) in
@@ -34,6 +34,7 @@ extension MetadataService {
                     let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: nil)
                     return .promised { complete in
                         engine.write(put, consistency: request.write) { result in
+                            if case .success(let written) = result, written.isEventual { request.noteEventualWrite() }
                             complete(
                                 result.map { RPCPutObjectResponse($0, appliedIndex: appliedIndex) }
                                     .mapError { S3Error($0, for: request) })
@@ -49,7 +50,7 @@ extension MetadataService {
                 request: { caller throws(S3Error) in
                     try ClientRequest(
                         .getObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID,
-                        read: try ReadOptions(message.read)
+                        read: try readOptions(message.read)
                     ).asOf(message.hasAsOf ? message.asOf : nil)
                 },
                 later: { request throws(S3Error) in
@@ -132,8 +133,11 @@ extension MetadataService {
                 guard case .deleted(let result)? = replies.last else { throw S3Error.reusedRequestID }
                 return RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)
             },
-            call: UnaryCall(request: { caller throws(S3Error) in try ClientRequest(deleting: message, by: caller) }) {
-                request throws(S3Error) in
+            call: UnaryCall(request: { caller throws(S3Error) in
+                var request = try ClientRequest(deleting: message, by: caller)
+                request.ask(write: try writeLevel(message.consistency), by: caller)
+                return request
+            }) { request throws(S3Error) in
                 let target = try DeleteObject(request, conditions: request.writeConditions)
                 let result = try await engine.write(target, consistency: request.write, for: request)
                 return RPCDeleteObjectResponse(result, appliedIndex: appliedIndex)

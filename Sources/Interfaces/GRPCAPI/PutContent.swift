@@ -110,7 +110,6 @@ extension ClientRequest {
     init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
         self = try under(message.conditions)
-        try acknowledge(message.consistency)
     }
 
     init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) throws(S3Error) {

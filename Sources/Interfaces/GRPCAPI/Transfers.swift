@@ -56,7 +56,7 @@ extension MetadataService {
         do throws(S3Error) {
             let request = try ClientRequest(
                 .getObject, by: try await newestCaller(context), bucket: message.bucket, key: message.key,
-                versionID: message.versionID, read: try ReadOptions(message.read)
+                versionID: message.versionID, read: try readOptions(message.read)
             ).asOf(message.hasAsOf ? message.asOf : nil)
             download = try await permittedInTurn(request, context) { request throws(S3Error) in
                 let request = try await objects.lookingBack(request)

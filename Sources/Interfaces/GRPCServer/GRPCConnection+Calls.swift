@@ -121,6 +121,11 @@ extension GRPCConnection {
         return fields
     }
 
+    private func addLevel(of call: GRPCCall, to trailers: inout HPACKHeaders) {
+        guard let level = call.context.notes.withFacts({ $0.level }) else { return }
+        trailers.add(name: AnsweredLevel.header, value: level.answer())
+    }
+
     private func writeHeaders(of call: GRPCCall) {
         // The client of a streamed response may leave before the trailers.
         write(.headers(.init(headers: call.hasHeaders ? withID(of: call, Self.headers) : Self.headers)), on: call.id)
@@ -138,7 +143,8 @@ extension GRPCConnection {
         writeHeaders(of: call)
         write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
         // HPACK has to encode each id anew, which is wasted on one that appears in no log.
-        let trailers = call.context.notes.isRecorded ? withID(of: call, Self.trailers) : Self.trailers
+        var trailers = call.context.notes.isRecorded ? withID(of: call, Self.trailers) : Self.trailers
+        addLevel(of: call, to: &trailers)
         write(.headers(.init(headers: trailers, endStream: true)), on: call.id)
         flushSoon()
     }
@@ -153,6 +159,7 @@ extension GRPCConnection {
         call.outcome.answer(status)
         if let status { call.method?.onFailure?(status, call.context) }
         var trailers = status?.trailers ?? Self.trailers
+        if status == nil || status?.code == .notFound { addLevel(of: call, to: &trailers) }
         if !call.hasHeaders {
             if status == nil {
                 writeHeaders(of: call)

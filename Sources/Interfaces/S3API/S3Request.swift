@@ -32,7 +32,7 @@ package struct S3Request: Sendable {
         var facts = ClientRequest(
             operation, bucket: bucket, key: key, by: identity, from: RequestOrigin(address: remoteAddress, isSecure: isSecure),
             nowMilliseconds: nowMilliseconds)
-        (facts.read, facts.write) = (read, write)
+        facts.ask(read: read, write: write)
         facts.add(headers)
         if !query.items.isEmpty { facts.add(query) }
         if method == .POST, operation == .putObject {

@@ -90,7 +90,11 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         coordinator = Coordinator(engine, logger: logger)
         service.webIdentities = WebIdentities(configuration.openID, logger: logger)
         service.notificationTargets = EventTargets(configuration)
-        if let replication = configuration.metadata.replication { service.readConsistency = ReadLevel(replication) }
+        if let replication = configuration.metadata.replication {
+            service.levels = LevelSettings(replication)
+            service.levels.warnIfDefeated(logger)
+            metrics.registerCollector { AnsweredLevel.samples }
+        }
         let sealingKeys = IAMStore(
             engine: engine, accounts: service.credentials, sealer: SecretSealer(masterSecrets: masterSecrets))
         let keys = KeyManager(configuration.encryption, sealingKeys: sealingKeys, logger: logger)
@@ -115,19 +119,6 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         await exporter.close()
         await engine.close()
         try? await hashingThreads.shutdownGracefully()
-    }
-}
-
-extension ReadLevel {
-    /// Of reads that name none.
-    fileprivate init(_ replication: ServerConfiguration.Replication) {
-        self =
-            switch replication.readConsistency {
-            case .linearizable: .linearizable
-            case .boundedStaleness:
-                .boundedStaleness(maxStalenessMilliseconds: UInt64(replication.stalenessMillisecondsMax))
-            case .eventual: .eventual
-            }
     }
 }
 

@@ -248,6 +248,7 @@ private struct Node: Service {
         var workers = [bootstrap.worker(iam), MasterSecrets.worker(iam, of: engine, server.metrics, logger)]
         if let engine = engine as? ReplicatedEngine {
             workers += SupplyWatch(engine: engine, keys: backend.keys, logger: logger).workers
+            workers += backend.s3Handler.configuration.levels.workers(of: engine)
         }
         return workers + EventTargets(configuration).all.map(notifier.worker)
     }

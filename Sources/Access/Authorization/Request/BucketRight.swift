@@ -29,6 +29,10 @@ package struct BucketRight: Sendable {
     package var dependsOnObject = false
     /// By a public access block of the bucket or of its owner's account.
     package var refusesPublicACLs = false
+    /// How old a state may be that answers with this right.
+    var ageMillisecondsMax: UInt32 = 0
+    /// For a right that rests on owning the bucket alone.
+    static var anyAge: UInt32 { .max }
 
     /// The bucket's documents that admit the caller; nil: the caller owns the bucket, which has none.
     package var documents: CommitPosition? { basis?.documents }

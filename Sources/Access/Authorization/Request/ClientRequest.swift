@@ -1,6 +1,7 @@
 package import AccessPolicy
 package import MetadataState
 package import NIOCore
+package import RequestLog
 
 /// Who asks for what: all that a decision can depend on, whichever protocol the request came by.
 ///
@@ -22,6 +23,8 @@ package struct ClientRequest: Sendable {
     package var read = ReadOptions.linearizable
     /// When its write is answered.
     package var write = WriteConsistency.strong
+    /// Nil: it has asked for the strong levels.
+    package var level: AnsweredLevel?
     /// What it reads is as it was then; nil: as it is.
     package var moment: Moment?
     /// The ids of the version and of the multipart upload that it names.
@@ -74,14 +77,13 @@ package struct ClientRequest: Sendable {
     /// False: the caller is a root user, and the bucket has no documents.
     package var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
 
-    /// Whoever is admitted by documents or access records is held to the newest ones, on a node that is cut off, too.
+    /// Raises its levels as far as the permissions behind the right demand, so that a node that is cut off cannot go on using them.
     package mutating func admit(_ right: BucketRight) {
         self.right = right
         guard isDecidedByPolicies else { return }
         // What the operation decides itself, it decides by the same policies.
         if let caller = right.basis?.caller { identity.recorded = caller }
-        read.consistency = .linearizable
-        write = .strong
+        limitAge(toMilliseconds: right.ageMillisecondsMax)
     }
 }
 

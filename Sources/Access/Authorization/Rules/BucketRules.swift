@@ -75,12 +75,7 @@ extension BucketRules {
     ///   - owner: of the bucket.
     ///   - object: nil: it is not known yet.
     func decide(_ request: ClientRequest, to bucket: String, of owner: Owner, object: FoundObject? = nil) -> Admission {
-        // Documents such as lifecycle rules say nothing about access, and should not slow the owner down.
-        if case nil = policy, ownership == .bucketOwnerEnforced, request.identity.isRoot,
-            request.identity.owner.canonicalID == owner.canonicalID
-        {
-            return .admitted
-        }
+        if admitsAsOwner(request.identity, of: owner) { return .admitted }
         var admission = Admission.admitted
         for needed in request.neededActions {
             switch decide(request, needed, key: request.key, in: bucket, of: owner, object: object) {
@@ -90,6 +85,13 @@ extension BucketRules {
             }
         }
         return admission
+    }
+
+    /// Documents such as lifecycle rules say nothing about access, and should not slow the owner down.
+    @inline(__always)
+    func admitsAsOwner(_ identity: S3Identity, of owner: Owner) -> Bool {
+        guard case nil = policy else { return false }
+        return ownership == .bucketOwnerEnforced && identity.isRoot && identity.owner.canonicalID == owner.canonicalID
     }
 
     /// Whether all that the request needs is allowed, without a look at its object.

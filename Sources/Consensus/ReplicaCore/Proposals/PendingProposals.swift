@@ -8,6 +8,7 @@ struct PendingProposals: Sendable {
         let kind: SessionOperation.Kind
         let operation: [UInt8]
         let level: WriteLevel
+        let checkedAt: LogIndex?
         let deadline: ClockReading
         /// The newest time it was given to a leader, unless that one is known to have come to nothing.
         var attempt: Attempt?
@@ -23,6 +24,7 @@ struct PendingProposals: Sendable {
             kind = proposal.kind
             operation = proposal.operation
             level = proposal.level
+            checkedAt = proposal.checkedAt
             deadline = proposal.deadline
         }
 

@@ -46,6 +46,9 @@ struct Proposals: Sendable {
     private var settledTerm = Term.zero
     /// What other nodes have given to this one, as the leader.
     private var ofOthers = ForwardedWrites()
+    private var settings = SettingsWatch()
+    /// It came before the entries that it speaks of.
+    private var earlyProgress: LeaderProgress?
 
     init(session: SessionID) {
         self.session = session
@@ -226,9 +229,22 @@ struct Proposals: Sendable {
             } else if write.level == .eventual, let attempt = write.attempt, attempt.term == progress.term,
                 let index = attempt.index, index <= progress.durable
             {
+                if let checkedAt = write.checkedAt {
+                    guard settings.hasSeen(index, of: attempt.term) else {
+                        earlyProgress = progress
+                        continue
+                    }
+                    if settings.lastChange > min(checkedAt, local.applied) { continue }
+                }
                 complete(sequenceNumber, .accepted(index), &local)
             }
         }
+    }
+
+    /// Entries are on their way into this node's log.
+    mutating func appending(_ append: LogAppend, _ local: inout LocalNode) {
+        settings.follow(append)
+        if let progress = earlyProgress.take() { receive(progress, &local) }
     }
 
     /// On the leader: tells the nodes that wait, and this one, how far entries have come.

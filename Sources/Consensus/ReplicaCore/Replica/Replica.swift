@@ -320,6 +320,7 @@ package struct Replica: Sendable {
         if let append = ready.append {
             logWrites.add(append.token, at: local.now)
             local.effects.append(.log(snapshots.work(for: append)))
+            proposals.appending(append, &local)
         }
         if !ready.apply.isEmpty {
             if topologyCommands.answerLeaver(&local) { commands.tellOutcomes(&local) }

@@ -10,7 +10,6 @@ extension CoordinatedEngine {
         let payload = payload.needsPassedTime && canStore(.controls) ? payload.releasing(at: passedMilliseconds) : payload
         switch payload {
         case .change(let change):
-            let consistency = consistency == .eventual && isPredictable(change) ? consistency : .strong
             // A small put is cheap, and too common to weigh.
             if change.isSmallPut { return submit(payload, consistency: consistency, completion: completion) }
             guard let body = change.storedBody else {
@@ -51,13 +50,6 @@ extension CoordinatedEngine {
                 "a transaction can have at most \(MetadataOperation.batchCountMax) changes and "
                     + "\(MetadataOperation.transactionByteCountMax) bytes of bodies")
         }
-    }
-
-    /// An eventual write is answered before it is applied, so its reply must not depend on the state.
-    private func isPredictable(_ change: MetadataChange) -> Bool {
-        guard change.predictedReply != nil, let bucket = change.bucket else { return false }
-        let record = try? readAtHand(.eventual) { reader throws(MetadataReadError) in try reader.bucket(bucket) }
-        return record?.versioning == .unversioned && record?.controls.isUnderQuota == false
     }
 
     // MARK: Bodies

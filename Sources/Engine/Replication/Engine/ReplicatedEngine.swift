@@ -197,22 +197,41 @@ package final class ReplicatedEngine: CoordinatedEngine {
         if version < payload.neededVersion || version < .coordination && payload.cause?.request != nil {
             return completion(.failure(.olderMembers))
         }
-        let level = consistency == .eventual ? .eventual : writeLevel
+        let level = writeLevel
         let timeout = waitedMilliseconds < timeout ? timeout - waitedMilliseconds : 1
+        if case .eventual = consistency, proposeEventually(payload, milliseconds: timeout, completion: completion) { return }
         guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
         proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
     }
 
-    func propose(
-        _ payload: MetadataOperation.Payload, _ level: WriteLevel, holders: [UInt64] = [], milliseconds: UInt64,
+    /// - Returns: false if the write's reply depends on the state, so that it has to be strong.
+    @inline(never)
+    private func proposeEventually(
+        _ payload: MetadataOperation.Payload, milliseconds: UInt64,
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) -> Bool {
+        guard case .change(let change) = payload, let view = try? viewAtHand(.eventual), view.canPredict(change) else {
+            return false
+        }
+        propose(payload, .eventual, checkedAt: view.applied.index, milliseconds: milliseconds) { result in
+            // Even if it was applied first, it has not waited for `write_quorum`.
+            guard case .success(.change(.success(let reply))?) = result else { return completion(result) }
+            completion(.success(.change(.success(reply.asEventual))))
+        }
+        return true
+    }
+
+    func propose(
+        _ payload: MetadataOperation.Payload, _ level: WriteLevel, holders: [UInt64] = [], checkedAt: UInt64? = nil,
+        milliseconds: UInt64, completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         var operation = stamp.operation(payload)
         operation.bodyHolders = holders
         if node.clusterVersion < .changeFeed { operation.cause = nil }
         let begin = BootClock.now
         node.propose(
-            operation.encoded, level: level, mayHaveLargeOutcome: payload.mayHaveLargeOutcome, timeoutMilliseconds: milliseconds
+            operation.encoded, level: level, mayHaveLargeOutcome: payload.mayHaveLargeOutcome, checkedAt: checkedAt,
+            timeoutMilliseconds: milliseconds
         ) { [metrics = node.metrics] outcome in
             metrics.wrote(nanoseconds: Int64(clamping: BootClock.now.nanoseconds - begin.nanoseconds))
             completion(outcome.result)

@@ -27,7 +27,8 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// What is waiting for the loop. Large cases are indirect, so that a request takes little room.
     enum Input: Sendable {
         case propose(
-            SessionOperation.Kind, [UInt8], WriteLevel, mayHaveLargeOutcome: Bool, timeoutMilliseconds: UInt64,
+            SessionOperation.Kind, [UInt8], WriteLevel, mayHaveLargeOutcome: Bool, checkedAt: LogIndex?,
+            timeoutMilliseconds: UInt64,
             @Sendable (ProposalOutcome) -> Void)
         case read(ReadOptions, timeoutMilliseconds: UInt64, @Sendable (ReadOutcome) -> Void)
         indirect case command(OperatorCommand, @Sendable (CommandOutcome) -> Void)
@@ -172,12 +173,12 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// - Parameter operation: as in `SessionOperation`.
     package func propose(
         _ operation: [UInt8], kind: SessionOperation.Kind = .metadata, level: WriteLevel, mayHaveLargeOutcome: Bool = false,
-        timeoutMilliseconds: UInt64, caller: @escaping @Sendable (ProposalOutcome) -> Void
+        checkedAt: UInt64? = nil, timeoutMilliseconds: UInt64, caller: @escaping @Sendable (ProposalOutcome) -> Void
     ) {
         postRequest(
             .propose(
-                kind, operation, level, mayHaveLargeOutcome: mayHaveLargeOutcome, timeoutMilliseconds: timeoutMilliseconds,
-                caller))
+                kind, operation, level, mayHaveLargeOutcome: mayHaveLargeOutcome, checkedAt: checkedAt.map { LogIndex($0) },
+                timeoutMilliseconds: timeoutMilliseconds, caller))
     }
 
     /// Calls `completion` once, on a thread that must not be kept: when the published view is what the read asks for.
@@ -246,7 +247,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// No caller may wait for a node that is closed.
     private static func refuse(_ input: Input) {
         switch input {
-        case .propose(_, _, _, _, _, let caller): caller(.refused(.stopped(.shutdown)))
+        case .propose(_, _, _, _, _, _, let caller): caller(.refused(.stopped(.shutdown)))
         case .read(_, _, let caller): caller(.failed(.stopped(.shutdown)))
         case .command(_, let caller), .ask(_, _, let caller): caller(.refused(.stopped(.shutdown)))
         case .event, .log, .applier, .joined, .chunk, .leaseMessage: break
@@ -277,14 +278,14 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
 
     private func take(_ input: Input) {
         switch input {
-        case .propose(let kind, let operation, let level, let isLarge, let timeout, let caller):
+        case .propose(let kind, let operation, let level, let isLarge, let checkedAt, let timeout, let caller):
             let now = BootClock.now
             let token = proposals.add(caller)
             replica.handle(
                 .propose(
                     Proposal(
                         token: token, kind: kind, operation: operation, level: level, mayHaveLargeOutcome: isLarge,
-                        deadline: now.adding(milliseconds: timeout))),
+                        checkedAt: checkedAt, deadline: now.adding(milliseconds: timeout))),
                 at: now)
         case .read(_, _, let caller) where isRemoved: caller(.failed(.stopped(stopReason ?? .removed)))
         case .read(let options, let timeout, let caller):

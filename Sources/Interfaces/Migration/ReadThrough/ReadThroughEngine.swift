@@ -214,7 +214,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
                 case .transaction(let changes): try await prepare(changes, isAtomic: true)
                 }
             } catch { return completion(.failure(error)) }
-            base.write(payload, consistency: consistency, completion: completion)
+            // The key's note already hides the source's object, so this write must not get lost.
+            base.write(payload, consistency: .strong, completion: completion)
         }
     }
 

@@ -48,9 +48,8 @@ extension S3Operations {
     ) {
         if let protection = put.protection { headers.add(protection.encryption, answering: request.headers, withContext: true) }
         guard request.facts.right?.documents != nil else { return }
-        addExpiration(
-            size: result.size, tags: put.attributes.tags, modified: result.lastModifiedMilliseconds, request.facts, to: &headers
-        )
+        let modified = result.isEventual ? request.facts.nowMilliseconds : result.lastModifiedMilliseconds
+        addExpiration(size: result.size, tags: put.attributes.tags, modified: modified, request.facts, to: &headers)
     }
 
     /// For the response to a GetObject or a HeadObject. As on AWS, a lock is shown only to callers who may ask for it.

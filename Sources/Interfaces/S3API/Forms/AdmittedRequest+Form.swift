@@ -47,7 +47,7 @@ extension AdmittedRequest {
             if let value = request.headers.first(name: name) { headers.add(name: name, value: value) }
         }
         if let date = form["x-amz-date"] { headers.add(name: "x-amz-date", value: date) }
-        let consistency = try S3Consistency([:], isAnonymous: identity.isAnonymous, reads: configuration.readConsistency)
+        let consistency = try S3Consistency([:], isAnonymous: identity.isAnonymous, defaults: configuration.levels)
         self.request = S3Request(
             operation: .putObject, method: request.method, bucket: target.bucket, key: Array(key.utf8), query: S3Query(),
             host: request.headers.first(name: "host"), headers: headers, identity: identity, body: .none, requestID: requestID,

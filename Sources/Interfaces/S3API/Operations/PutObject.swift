@@ -30,6 +30,7 @@ extension S3Operations {
 
     /// What PutObject answers.
     func response(_ result: PutObjectResult, to put: PutObject, _ request: borrowing S3Request) -> HTTPResponse {
+        if result.isEventual { request.facts.noteEventualWrite() }
         var headers = HTTPResponseHeaders(result)
         // The state has only the masked checksum.
         if case nil = result.checksum, case .collected(_, let digests) = request.body {

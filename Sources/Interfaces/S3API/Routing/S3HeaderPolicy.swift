@@ -16,6 +16,11 @@ package enum S3HeaderPolicy {
         /// joined by commas, as they are for the signature, so that policies and operations see just what was signed. Only those that
         /// `check` refuses stay apart.
         var rest = HTTPHeaders()
+        /// One bit for each length of a name in `rest`.
+        private var nameLengths: UInt64 = 0
+
+        /// False saves a walk over `rest`.
+        func mayHave(_ name: StaticString) -> Bool { (nameLengths &>> UInt64(name.utf8CodeUnitCount)) & 1 == 1 }
 
         init(_ headers: HTTPHeaders) {
             var kept: [(String, String)] = []
@@ -30,6 +35,7 @@ package enum S3HeaderPolicy {
                         kept[place].1 += "," + value
                     } else {
                         kept.append((name, value))
+                        nameLengths |= 1 &<< UInt64(name.utf8.count)
                     }
                 }
             }

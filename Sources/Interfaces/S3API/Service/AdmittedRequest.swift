@@ -22,7 +22,8 @@ package struct AdmittedRequest: Sendable {
             parsing: request.target, host: configuration.domains.isEmpty ? nil : request.headers.first(name: "host"),
             domains: configuration.domains)
         var sent = S3HeaderPolicy.Sorted(try PresignedHeaders.merged(request.headers, with: target.query))
-        let resource = sent.rest.contains(name: "x-amz-account-id") ? target.resourceOfAccount : target
+        let isOfAccount = sent.mayHave("x-amz-account-id") && sent.rest.contains(name: "x-amz-account-id")
+        let resource = isOfAccount ? target.resourceOfAccount : target
         let routed = try S3Router.route(method: request.method, target: resource, headers: sent.rest)
         let operation = routed.operation
         named = routed
@@ -40,7 +41,7 @@ package struct AdmittedRequest: Sendable {
         if isAnonymous, target.query.items.contains(where: { $0.name.hasPrefix("response-") }) {
             throw .invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
         }
-        let consistency = try S3Consistency(sent.rest, isAnonymous: isAnonymous, reads: configuration.readConsistency)
+        let consistency = try S3Consistency(sent.rest, isAnonymous: isAnonymous, defaults: configuration.levels)
         var plan = try BodyPlan(
             operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
             limits: configuration.limits)
@@ -52,7 +53,7 @@ package struct AdmittedRequest: Sendable {
             }
         }
         self.plan = plan
-        S3HeaderPolicy.removeTransferCoding(from: &sent.rest)
+        if sent.mayHave("content-encoding") { S3HeaderPolicy.removeTransferCoding(from: &sent.rest) }
         self.request = S3Request(
             operation: operation, method: request.method, bucket: resource.bucket, key: resource.key, query: resource.query,
             host: sent.host, headers: sent.rest, identity: signature.identity, body: .none, requestID: requestID,

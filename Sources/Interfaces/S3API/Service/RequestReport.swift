@@ -39,6 +39,9 @@ final class RequestReport: HTTPResponseObserver, @unchecked Sendable {
     @safe @exclusivity(unchecked) var name: String?
     /// Nil: the request's target is all there is to go by.
     @safe @exclusivity(unchecked) var subject: Subject?
+    /// Nil until the request is admitted.
+    @safe @exclusivity(unchecked) private(set) var isRead: Bool?
+    @safe @exclusivity(unchecked) private(set) var level: AnsweredLevel?
     /// Set if the operation's rule asks for an audit line.
     private(set) var audited: ClientRequest?
     /// Cheaper to read than `audited`.
@@ -67,6 +70,8 @@ final class RequestReport: HTTPResponseObserver, @unchecked Sendable {
 
     func admit(_ facts: ClientRequest) {
         subject = Subject(identity: facts.identity, bucket: facts.bucket, key: facts.key, version: facts.versionText)
+        isRead = facts.operation.isRead
+        if let weak = facts.level { level = weak }
         if facts.isAudited { (audited, isAudited) = (facts, true) }
     }
 

@@ -13,15 +13,14 @@ struct S3Consistency {
     static let momentHeader = Moment.parameterName
 
     var read: ReadOptions
-    var write = WriteConsistency.strong
+    var write: WriteConsistency
     /// Nil: the newest state.
     var moment: Moment?
     var ifRevision: UInt64?
 
-    /// - Parameter consistency: of reads that name none.
     /// - Throws: `InvalidArgument` for a value that is none of these.
-    init(_ headers: HTTPHeaders, isAnonymous: Bool, reads consistency: ReadLevel) throws(S3Error) {
-        read = ReadOptions(consistency)
+    init(_ headers: HTTPHeaders, isAnonymous: Bool, defaults: LevelSettings) throws(S3Error) {
+        (read, write) = (ReadOptions(defaults.read), defaults.write)
         // Few requests have one.
         guard headers.contains(where: { ASCIICase.hasPrefix($0.name, Self.prefix) }) else { return }
         if let value = headers.first(name: Self.momentHeader) {
@@ -49,7 +48,8 @@ struct S3Consistency {
             read.minimumIndex = index
         }
         switch headers.first(name: Self.writeHeader) {
-        case nil, "strong": break
+        case nil: break
+        case "strong": write = .strong
         case "eventual": write = .eventual
         case .some(let value):
             throw .invalidArgument("The value must be strong or eventual.", name: Self.writeHeader, value: value)

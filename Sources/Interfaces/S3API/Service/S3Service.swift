@@ -25,6 +25,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     let requestIDs: S3RequestIDs
     let reports: RequestReport.Destination
     private let constantHeaders: HTTPResponseHeaders
+    /// The same with the level of a strong read or write, which then costs nothing to add.
+    private let readHeaders, writeHeaders: HTTPResponseHeaders
     private let metrics: S3Metrics
     package let operations: S3Operations<Engine>
     let hashing: S3HashingPool
@@ -50,7 +52,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
             defaultOwnership: configuration.objectOwnership, notificationTargets: configuration.notificationTargets, keys: keys,
             lifecycleDay: configuration.lifecycleDay, allowsCustomerKeysWithoutTLS: configuration.allowsCustomerKeysWithoutTLS,
-            turns: configuration.turns, audit: authority.audit)
+            turns: configuration.turns, audit: authority.audit, levels: configuration.levels)
         self.configuration = configuration
         self.verifier = SignatureVerifier(
             region: configuration.region, credentials: credentials, limits: configuration.limits,
@@ -58,7 +60,10 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         self.hashing = hashing
         self.requestIDs = S3RequestIDs()
         reports = RequestReport.Destination(requests, domains: configuration.domains)
-        constantHeaders = ["x-amz-id-2": configuration.hostID, "Server": "rustfs-metadata"]
+        let constant: [(String, String)] = [("x-amz-id-2", configuration.hostID), ("Server", "rustfs-metadata")]
+        constantHeaders = HTTPResponseHeaders(constant)
+        readHeaders = HTTPResponseHeaders(constant + [(AnsweredLevel.header, "linearizable")])
+        writeHeaders = HTTPResponseHeaders(constant + [(AnsweredLevel.header, "strong")])
         self.metrics = S3Metrics(factory: metricsFactory)
         self.logger = logger
         failures = FailureLog(logger)
@@ -119,10 +124,12 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             }
         }
         do throws(S3Error) {
-            let admitted = try AdmittedRequest(
+            var admitted = try AdmittedRequest(
                 request, requestID: call.requestID, configuration: configuration, verifier: verifier,
                 operation: &call.report.routed
             )
+            // The console lists what it has just written.
+            if case .console = call.report.interface { admitted.request.facts.write = .strong }
             call.report.admit(admitted.request.facts)
             let account = admitted.request.facts.identity.owner.canonicalID
             if !call.hasRoom, request.room?.enter(as: account) == false { return waitForRoom(of: account, call) }
@@ -375,7 +382,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 isTimed = false
             }
             call.endTurn(isTimed: isTimed)
-            addCommonHeaders(&response, requestID: call.requestID)
+            addCommonHeaders(&response, requestID: call.requestID, levelOf: call.report)
             metrics.record(successOf: call.routed, status: response.status, since: call.begin)
             if call.report.isAudited {
                 authority.audit.write(call.report, answered: &response, by: engine)
@@ -388,6 +395,11 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             call.report.fail(with: error)
             if call.report.isAudited { authority.audit.write(call.report, result: AuditResult(error), by: engine) }
             var response = errorResponse(error, call.request, requestID: call.requestID)
+            // These errors describe the state.
+            if [404, 405, 412, 416].contains(error.status.code), let isRead = call.report.isRead {
+                let level = call.report.level?.answer() ?? (isRead ? "linearizable" : "strong")
+                response.headers.add(name: AnsweredLevel.header, value: level)
+            }
             // Clients look for a bucket's region by a HEAD that may well be refused.
             if call.routed?.operation == .headBucket {
                 response.headers.replaceOrAdd(name: "x-amz-bucket-region", value: configuration.region)
@@ -452,9 +464,16 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     /// The HTTP server adds `Date`.
-    private func addCommonHeaders(_ response: inout HTTPResponse, requestID: String) {
+    private func addCommonHeaders(_ response: inout HTTPResponse, requestID: String, levelOf report: RequestReport? = nil) {
         response.headers.add(name: "x-amz-request-id", value: requestID)
-        response.headers.add(contentsOf: constantHeaders)
+        if let level = report?.level {
+            response.headers.add(contentsOf: constantHeaders)
+            response.headers.add(name: AnsweredLevel.header, value: level.answer())
+        } else if let isRead = report?.isRead {
+            response.headers.add(contentsOf: isRead ? readHeaders : writeHeaders)
+        } else {
+            response.headers.add(contentsOf: constantHeaders)
+        }
         // At least the state that was read or written: a client that asks for that much elsewhere sees it there.
         if let index = engine.appliedIndex {
             response.headers.add(name: S3Consistency.appliedIndexHeader, byteCountMax: 20) { $0.append(index) }

@@ -30,8 +30,7 @@ package struct S3ServiceConfiguration: Sendable {
     package var acceptsSignatureVersion2 = true
     /// Of buckets that are created without another one.
     package var objectOwnership = ObjectOwnership.bucketOwnerEnforced
-    /// What reads that name nothing else ask of the state.
-    package var readConsistency = ReadLevel.linearizable
+    package var levels = LevelSettings()
     /// For the dates in `x-amz-expiration` and `x-amz-abort-date`.
     package var lifecycleDay = LifecycleDay.real
     /// For a node behind a proxy that terminates TLS.

@@ -135,20 +135,20 @@ extension ObjectOperations {
             }
         }
         var request = request
+        request.write = .strong
         var repetitionCount = 0
         while true {
             let change: Change
             do throws(S3Error) {
                 if repetitionCount > 0 { request = try await access.decidedAgain(request) }
-                // Nobody hears of the refusal of an eventual write.
-                let mayRepeat = request.write == .strong && repetitionCount < AccessDecider<Engine>.repetitionCountMax
+                let mayRepeat = repetitionCount < AccessDecider<Engine>.repetitionCountMax
                 request.right?.keepsBody = mayRepeat && engine.canStore(.accessScopes)
                 change = try await make(request)
             } catch {
                 await engine.discardBody(stored)
                 throw error
             }
-            do throws(EngineError) { return (change, try await engine.write(change, consistency: request.write)) } catch {
+            do throws(EngineError) { return (change, try await engine.write(change)) } catch {
                 guard change.change.keepsBody(after: error) else { throw S3Error(error, for: request) }
             }
             repetitionCount += 1

@@ -35,7 +35,8 @@ extension DeleteObject: LoggedRequest {
     }
 
     var predictedReply: MetadataReply? {
-        conditions.isEmpty && versionID == nil ? .deleted(DeleteObjectResult(versionID: nil, isDeleteMarker: false)) : nil
+        guard conditions.isEmpty, versionID == nil, case nil = RecordLimits.violation(owner) else { return nil }
+        return .deleted(DeleteObjectResult(versionID: nil, isDeleteMarker: false))
     }
 
     package static func unwrap(_ reply: MetadataReply) -> DeleteObjectResult {

@@ -60,10 +60,17 @@ extension PutObject: LoggedRequest {
 
     /// Only the time of the new version is unknown.
     var predictedReply: MetadataReply? {
-        guard case .inline = body, conditions.isEmpty, case nil = protection else { return nil }
+        guard case .inline = body, conditions.isEmpty, protection?.lock.isEmpty != false else { return nil }
+        let isEncrypted = protection?.isEncrypted ?? false
+        // Nobody would hear of a refusal.
+        guard case nil = RecordLimits.violation(attributes), case nil = RecordLimits.violation(owner),
+            case nil = RecordLimits.violation(checksum), case nil = RecordLimits.violation(protection?.encryption),
+            case nil = RecordLimits.violation(body, isEncrypted: isEncrypted),
+            let size = isEncrypted ? CipherLayout.size(ofStored: body.byteCount) : body.byteCount
+        else { return nil }
         return .put(
             PutObjectResult(
-                versionID: .null, etag: etag, size: body.byteCount, lastModifiedMilliseconds: 0, checksum: checksum,
+                versionID: .null, etag: etag, size: size, lastModifiedMilliseconds: 0, checksum: checksum,
                 bucketVersioning: .unversioned))
     }
 

@@ -35,6 +35,8 @@ package struct PutObjectResult: Hashable, Sendable {
     package var lastModifiedMilliseconds: UInt64
     package var checksum: ObjectChecksum?
     package var bucketVersioning: BucketVersioning
+    /// The write was acknowledged at the eventual level. Never stored.
+    package var isEventual = false
     /// 0 below `ClusterVersion.coordination`, and for an eventual write.
     package var revision: UInt64
 
@@ -58,6 +60,8 @@ package struct DeleteObjectResult: Hashable, Sendable {
     package var versionID: ObjectVersionID?
     /// A delete marker was made, or the version removed was one.
     package var isDeleteMarker: Bool
+    /// The write was acknowledged at the eventual level. Never stored.
+    package var isEventual = false
     /// That of the deletion itself. 0 if nothing changed.
     package var revision: UInt64
 
