@@ -44,7 +44,8 @@ public enum ObjectBody: Sendable, Hashable {
     /// outside store.
     case bytes([UInt8])
     /// Content that is stored elsewhere. The engine keeps only an opaque description (1 byte to 64 KiB), the size that you
-    /// declare (at most 2^48 bytes), and the content's 16-byte MD5, from which it derives the ETag.
+    /// declare (at most 2^48 bytes), and the content's 16-byte MD5, from which it derives the ETag. `md5` may instead be a
+    /// 32-byte digest, such as BLAKE3 or SHA-256.
     case external(description: [UInt8], byteCount: UInt64, md5: [UInt8])
 }
 
@@ -86,9 +87,11 @@ public struct ETag: Sendable, Hashable, CustomStringConvertible {
 
     init(_ value: EntityTag) { self.value = value }
 
-    /// 32 hexadecimal digits, followed by `-` and the number of parts after a multipart upload.
+    /// 32 hexadecimal digits, or 64 for a longer digest, followed by `-` and the number of parts after a multipart upload.
     public var description: String {
-        value.high.hexadecimal + value.low.hexadecimal + (value.partCount > 0 ? "-\(value.partCount)" : "")
+        var digits = value.high.hexadecimal + value.low.hexadecimal
+        if value.isLong { digits += value.tailHigh.hexadecimal + value.tailLow.hexadecimal }
+        return digits + (value.partCount > 0 ? "-\(value.partCount)" : "")
     }
 }
 

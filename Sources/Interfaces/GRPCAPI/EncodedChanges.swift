@@ -92,7 +92,7 @@ struct EncodedChanges: Sendable {
 
     /// Finishes a message that has all changes up to that position, and leaves the buffer empty.
     func finish(_ message: inout ByteBuffer, at end: CommitPosition) throws(GRPCStatus) -> GRPCEncodedMessage {
-        message.writeBytes(try Self.encode(.with { $0.position = RPCPosition(history: history, end) }))
+        message.writeBytes(try Self.encode(.with { $0.end(at: end, history: history) }))
         return GRPCEncodedMessage(encoded: exchange(&message, with: ByteBuffer()))
     }
 
@@ -109,6 +109,13 @@ struct EncodedChanges: Sendable {
             }
         }
         return visible
+    }
+}
+
+extension RPCWatchResponse {
+    mutating func end(at end: CommitPosition, history: UInt64) {
+        position = RPCPosition(history: history, end)
+        midTransaction = !end.endsEntry
     }
 }
 

@@ -59,7 +59,12 @@ extension MetadataService {
             _ = try await newestCaller(context)
             do throws(EngineError) {
                 let isAvailable = try await coordinator.engine.hasCoordination()
-                return .with { $0.coordination = isAvailable }
+                let isUpgraded = engine.canStore(.storeCalls)
+                return .with {
+                    $0.coordination = isAvailable
+                    ($0.transactionEnds, $0.endBefore, $0.checkEmpty) = (isUpgraded, isUpgraded, isUpgraded)
+                    ($0.versionedSetAttributes, $0.longEtags) = (isUpgraded, isUpgraded)
+                }
             } catch { throw S3Error(error) }
         }
     }

@@ -35,6 +35,7 @@ extension MetadataService {
                     bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
                     delimiter: Array(message.delimiter.utf8), startAfter: Array(message.startAfter.utf8),
                     maxKeys: Int(min(remaining, Self.pageKeyCountMax)), moment: request.moment, read: request.read)
+                wanted.endBefore = Array(message.endBefore.utf8)
                 wanted.detail = message.withBodies ? .contents : .stamps
                 var unknown: S3Error?
                 let end = try await request.answering { () async throws(EngineError) in
@@ -110,10 +111,11 @@ extension MetadataService {
             ).limited(to: message.limit, delimiter: message.delimiter)
             end = try await permittedInTurn(request, context) { request throws(S3Error) in
                 var remaining = message.limit == 0 ? UInt64.max : message.limit
-                let wanted = ListObjectVersions(
+                var wanted = ListObjectVersions(
                     bucket: try request.bucketReference(), prefix: Array(message.prefix.utf8),
                     delimiter: Array(message.delimiter.utf8), keyMarker: Array(message.startAfter.utf8), versionMarker: nil,
                     maxKeys: Int(min(remaining, Self.pageKeyCountMax)), read: request.read)
+                wanted.endBefore = Array(message.endBefore.utf8)
                 return try await request.answering { () async throws(EngineError) in
                     try await engine.listAllVersions(wanted) { page in
                         remaining -= UInt64(page.versions.count + page.commonPrefixes.count)

@@ -43,7 +43,7 @@ extension MetadataService {
 
 extension RPCConditions {
     func checkedTags() throws(S3Error) -> [String] {
-        guard ifMatch.count <= 16, ifMatch.allSatisfy({ $0.utf8.count <= 64 }) else {
+        guard ifMatch.count <= 16, ifMatch.allSatisfy({ $0.utf8.count <= 72 }) else {
             throw .invalid("if_match can have at most 16 ETags")
         }
         return ifMatch

@@ -38,7 +38,8 @@ struct PutContent: Sendable {
             throw .invalid("the description of an external body must have 1 to \(VersionBody.externalByteCountMax) bytes")
         }
         guard let etag = EntityTag(unquoted: external.etag) else {
-            throw .invalid("the etag of an external body must be 32 lower-case hexadecimal digits, optionally followed by -N")
+            throw .invalid(
+                "the etag of an external body must be 32 or 64 lower-case hexadecimal digits, optionally followed by -N")
         }
         body = .external(description: ByteBuffer(bytes: external.description_p), length: external.size)
         self.etag = etag

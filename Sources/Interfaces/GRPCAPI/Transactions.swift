@@ -86,7 +86,7 @@ extension MetadataService {
             if step.request.isCostlyToDecide { await peer.makeWay() }
             let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
             let looking = try await looking(for: step)
-            if looking.request.right?.dependsOnObject == true {
+            if looking.request.right?.dependsOnObject == true, step.namesObject {
                 guard !written.contains(name) else {
                     throw .accessDenied("Authorization depends on an object that this transaction has already changed.")
                 }
@@ -103,6 +103,7 @@ extension MetadataService {
         }
         place = nil
         let made = changes
+        try await requireReadableSources(of: made, steps)
         let outcome: TransactionOutcome
         do throws(EngineError) { outcome = try await engine.commitOnce(made) } catch { throw S3Error(error) }
         switch outcome {
@@ -110,7 +111,10 @@ extension MetadataService {
             return (
                 steps,
                 zip(made, replies).compactMap { change, reply -> MetadataReply? in
-                    if case .checkObject = change { nil } else { reply }
+                    switch change {
+                    case .checkObject, .checkEmpty: nil
+                    default: reply
+                    }
                 }
             )
         case .refused(let change, let error):
@@ -143,10 +147,12 @@ extension MetadataService {
             var result = RPCCommitResponse.Result()
             defer { response.results.append(result) }
             if case .check? = operation.operation { continue }
+            if case .checkEmpty? = operation.operation { continue }
             switch (operation.operation, replies.popFirst()) {
             case (.put?, .put(let put)?):
                 (result.put, result.revision) = (RPCPutObjectResponse(put, appliedIndex: response.appliedIndex), put.revision)
-            case (.setTags?, .put(let put)?), (.setAttributes?, .put(let put)?): result.revision = put.revision
+            case (.setTags?, .put(let put)?): result.revision = put.revision
+            case (.setAttributes?, .put(let put)?): (result.revision, result.versionID) = (put.revision, put.versionID.text)
             case (.delete?, .deleted(let deleted)?):
                 result.delete = RPCDeleteObjectResponse(deleted, appliedIndex: response.appliedIndex)
                 result.revision = deleted.revision
@@ -186,11 +192,39 @@ extension MetadataService {
         }
     }
 
-    private func expectedETag(_ message: RPCSetAttributes, _ request: ClientRequest) async throws(S3Error) -> EntityTag {
-        if let etag = EntityTag(unquoted: message.etag) { return etag }
-        guard message.etag.isEmpty, message.conditions.revision != nil else {
+    private func isVersioned(_ bucket: String) -> Bool {
+        (engine.bucketAtHand(bucket)?.versioning ?? .unversioned) != .unversioned
+    }
+
+    private func requireReadableSources(of changes: [MetadataChange], _ steps: [Step]) async throws(S3Error) {
+        let updates = changes.filter {
+            if case .setAttributes(let update) = $0 { isVersioned(update.bucket.name) } else { false }
+        }
+        if !updates.isEmpty { try await objects.requireReadableSources(of: updates, steps[0].request) }
+    }
+
+    private func update(_ message: RPCSetAttributes, _ request: ClientRequest) async throws(S3Error) -> MetadataChange {
+        let etag = EntityTag(unquoted: message.etag)
+        guard etag != nil || message.etag.isEmpty && message.conditions.revision != nil else {
             throw .invalid("etag must be the object's ETag; it may be empty only with if_revision")
         }
+        let update = SetObjectAttributes(
+            bucket: try request.bucketReference(), key: try request.objectKey(), expected: etag.map { .tag($0) } ?? .any,
+            attributes: try StoredAttributes(message.attributes), keepsTags: true,
+            conditions: try request.under(message.conditions).writeConditions())
+        if engine.canStore(.storeCalls) || update.expected.isLong || engine.bucketAtHand(request.bucket)?.versioning == .enabled
+        {
+            return update.change
+        }
+        // Older members know only this operation.
+        return .updateMetadata(
+            UpdateObjectMetadata(
+                bucket: update.bucket, key: update.key, expectedETag: try await expectedETag(etag, request),
+                attributes: update.attributes, keepsTags: true, conditions: update.conditions))
+    }
+
+    private func expectedETag(_ given: EntityTag?, _ request: ClientRequest) async throws(S3Error) -> EntityTag {
+        if let given { return given }
         // If the object has another ETag by the time of the change, it has another revision too.
         let target = try GetObject(request)
         do throws(EngineError) { return try await engine.headObject(target).etag } catch {
@@ -234,17 +268,13 @@ extension MetadataService {
         case .put(let message): return .putObject(try await put(contents.removeFirst(), as: message.object, request))
         case .delete: return .deleteObject(try DeleteObject(request, conditions: request.writeConditions))
         case .setTags(let message): return .setObjectTagging(try tagging(message, request))
-        case .setAttributes(let message):
-            let etag = try await expectedETag(message, request)
-            let conditions = try request.under(message.conditions).writeConditions()
-            return .updateMetadata(
-                UpdateObjectMetadata(
-                    bucket: try request.bucketReference(), key: try request.objectKey(), expectedETag: etag,
-                    attributes: try StoredAttributes(message.attributes), keepsTags: true, conditions: conditions))
+        case .setAttributes(let message): return try await update(message, request)
         case .get(let message):
             return .readObject(
                 ReadObject(bucket: try request.bucketReference(), key: try request.objectKey(), withBody: !message.withoutBody))
-        case .checkEmpty: throw .invalid("the operation is unknown to this release")
+        case .checkEmpty(let message):
+            let (bucket, prefix) = (try request.bucketReference(), Array(message.prefix.utf8))
+            return try request.answering { () throws(EngineError) in try CheckEmpty(bucket: bucket, prefix: prefix).change }
         case .check(let message):
             return .checkObject(
                 CheckObject(
@@ -287,6 +317,9 @@ private struct Step: Sendable {
             }
             request = try ClientRequest(putting: object, by: caller)
         case .checkEmpty(let check):
+            guard check.prefix.utf8.count <= ObjectKey.byteCountMax else {
+                throw .invalid("the prefix of check_empty can have at most \(ObjectKey.byteCountMax) bytes")
+            }
             request = ClientRequest(.listObjectsV2, by: caller, bucket: check.bucket, prefix: check.prefix)
         case .check(let check):
             // Tags are told by another action than the rest.
@@ -297,6 +330,8 @@ private struct Step: Sendable {
             guard check.tags.count <= RecordLimits.tagCountMax else { throw .invalid("the check has too many tags") }
         }
     }
+
+    var namesObject: Bool { if case .checkEmpty = operation { false } else { true } }
 
     var changesObject: Bool {
         switch operation {

@@ -40,6 +40,8 @@ extension MetadataService {
         // The first message comes at once.
         var written: ContinuousClock.Instant?
         var isAtEnd = false
+        // The last message may have ended within a transaction, so the next must not wait for a change or for the interval.
+        var owesMessage = false
         var pace = WatchPace()
         var turn = message.withBodies ? nil : Turn(prefix: message.contenderPrefix)
         var unsent = ByteBuffer()
@@ -70,19 +72,20 @@ extension MetadataService {
                 : try await watcher.tell(stretches, after: changes.after, to: writer, &unsent, &turn)
             pace.found(count)
             let last = stretches[stretches.count - 1].withoutChanges
+            if count > 0, stretches.contains(where: { !$0.end.endsEntry }) { owesMessage = true }
             stretches = []
             let end = max(last.end, changes.after ?? last.end)
             if unsent.readableBytes > 0 {
                 let isEnding = missing != nil || ending != nil
                 if turn?.takeUrgency() ?? true || isEnding || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
                     try await writer.write(try last.finish(&unsent, at: end))
-                    written = .now
+                    (written, owesMessage) = (.now, !end.endsEntry)
                 }
-            } else if count > 0 {
+            } else if count > 0, !owesMessage || !last.isLast {
                 written = .now
-            } else if (written?.millisecondsAgo ?? interval) >= interval {
-                try await writer.write(.with { $0.position = RPCPosition(history: last.history, end) })
-                written = .now
+            } else if owesMessage || (written?.millisecondsAgo ?? interval) >= interval {
+                try await writer.write(.with { $0.end(at: end, history: last.history) })
+                (written, owesMessage) = (.now, !end.endsEntry)
             }
             (changes.after, changes.history, isAtEnd) = (end, last.history, last.isLast)
             CallTurn.end()
@@ -302,7 +305,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
                             change.content = content
                         }
                         message.changes.append(change)
-                        message.position = RPCPosition(history: stretch.history, rest.isEmpty ? stretch.end : listed.position)
+                        message.end(at: rest.isEmpty ? stretch.end : listed.position, history: stretch.history)
                     }
                 } catch { throw GRPCStatus(error) }
                 try await writer.write(message)

@@ -1,10 +1,10 @@
 package import MetadataState
 import TextFormats
 
-/// The text forms of entity tags: 32 lower-case hexadecimal digits, with `-N` after a multipart upload.
+/// The text forms of entity tags: 32 or 64 lower-case hexadecimal digits, with `-N` after a multipart upload.
 extension EntityTag {
-    /// 32 digits, a hyphen and five digits.
-    package static let unquotedByteCountMax = 38
+    /// 64 digits, a hyphen and five digits.
+    package static let unquotedByteCountMax = 70
     package static let quotedByteCountMax = unquotedByteCountMax + 2
 
     /// In quotes, as headers show it.
@@ -22,6 +22,15 @@ extension EntityTag {
     package func writeUnquoted(to text: inout OutputSpan<UInt8>) {
         text.append(hexadecimal: high)
         text.append(hexadecimal: low)
+        if isLong || partCount > 0 { writeRest(to: &text) }
+    }
+
+    @inline(never)
+    private func writeRest(to text: inout OutputSpan<UInt8>) {
+        if isLong {
+            text.append(hexadecimal: tailHigh)
+            text.append(hexadecimal: tailLow)
+        }
         guard partCount > 0 else { return }
         text.append(UInt8(ascii: "-"))
         text.append(UInt64(partCount))
@@ -30,19 +39,20 @@ extension EntityTag {
     /// Reads exactly what `writeUnquoted` writes; `nil` for a tag that none of ours can equal.
     package init?(unquoted text: some StringProtocol) {
         let bytes = Array(text.utf8)
-        guard bytes.count >= 32, !bytes[..<32].contains(where: { (UInt8(ascii: "A")...UInt8(ascii: "F")).contains($0) }),
-            let digest = Hexadecimal.decode(bytes.span.extracting(first: 32))
+        let end = bytes.count >= 64 ? 64 : 32
+        guard bytes.count >= end, !bytes[..<end].contains(where: { (UInt8(ascii: "A")...UInt8(ascii: "F")).contains($0) }),
+            let digest = Hexadecimal.decode(bytes.span.extracting(first: end))
         else { return nil }
         var partCount: UInt16 = 0
-        if bytes.count > 32 {
-            let digits = bytes[33...]
-            guard bytes[32] == UInt8(ascii: "-"), let first = digits.first, first != UInt8(ascii: "0"),
+        if bytes.count > end {
+            let digits = bytes[(end + 1)...]
+            guard bytes[end] == UInt8(ascii: "-"), let first = digits.first, first != UInt8(ascii: "0"),
                 digits.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }),
                 let count = UInt16(String(decoding: digits, as: UTF8.self))
             else { return nil }
             partCount = count
         }
-        self.init(md5: digest, partCount: partCount)
+        self = end == 32 ? EntityTag(md5: digest, partCount: partCount) : EntityTag(digest: digest, partCount: partCount)
     }
 }
 

@@ -50,6 +50,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let epochs = ClusterVersion(14)
     /// The state records the last good backup (`NoteBackup`).
     package static let lastBackup = ClusterVersion(14)
+    /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
+    package static let storeCalls = ClusterVersion(14)
     /// What this build knows.
     package static let newest = ClusterVersion(14)
 

@@ -2,12 +2,20 @@ package import BodyIdentity
 package import NIOCore
 
 /// An entity tag: the MD5 of a body, or of the parts' MD5s followed by how many there are.
+/// The owner of an external body may supply a digest of 32 bytes instead, which makes a *long* tag.
 package struct EntityTag: Hashable, Sendable {
+    /// Announces the tail of a long tag in an encoding, in front of a code that never has this value.
+    package static var tailMark: UInt8 { 64 }
+
     /// The 16 bytes of the MD5, big-endian halves.
     package let high: UInt64
     package let low: UInt64
+    /// The second 16 bytes of a long tag, and otherwise 0. They are not boxed, so that copying a tag counts no reference.
+    package private(set) var tailHigh: UInt64 = 0
+    package private(set) var tailLow: UInt64 = 0
     /// 0 for a body sent in one piece; otherwise the number of parts (the `-N` of the text form).
     package let partCount: UInt16
+    package private(set) var isLong = false
 
     package init(high: UInt64, low: UInt64, partCount: UInt16 = 0) {
         self.high = high
@@ -20,6 +28,31 @@ package struct EntityTag: Hashable, Sendable {
         var words: (UInt64, UInt64) = (0, 0)
         for byte in md5 { words = (words.0 << 8 | words.1 >> 56, words.1 << 8 | UInt64(byte)) }
         self.init(high: words.0, low: words.1, partCount: partCount)
+    }
+
+    /// - Parameter digest: 16 or 32 bytes.
+    package init(digest: [UInt8], partCount: UInt16 = 0) {
+        self.init(md5: Array(digest.prefix(16)), partCount: partCount)
+        guard digest.count > 16 else { return }
+        let tail = EntityTag(md5: Array(digest.dropFirst(16)))
+        lengthen(tail.high, tail.low)
+    }
+
+    package mutating func lengthen(_ high: UInt64, _ low: UInt64) { (tailHigh, tailLow, isLong) = (high, low, true) }
+
+    mutating func readTail(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        try lengthen(reader.readUInt64(bytes), reader.readUInt64(bytes))
+    }
+
+    @inline(never)
+    package func appendTail(to bytes: inout [UInt8]) {
+        bytes.appendLittleEndian(tailHigh)
+        bytes.appendLittleEndian(tailLow)
+    }
+
+    func appendTail(to bytes: inout OutputSpan<UInt8>) {
+        bytes.appendLittleEndian(tailHigh)
+        bytes.appendLittleEndian(tailLow)
     }
 }
 

@@ -24,6 +24,8 @@ package enum StoredFeature: Sendable {
     case amendments
     /// The record of the last good backup.
     case lastBackup
+    /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
+    case storeCalls
 
     package var neededVersion: ClusterVersion {
         switch self {
@@ -39,6 +41,7 @@ package enum StoredFeature: Sendable {
         case .userLeases: .tenants
         case .amendments: .tenants
         case .lastBackup: .lastBackup
+        case .storeCalls: .storeCalls
         }
     }
 }

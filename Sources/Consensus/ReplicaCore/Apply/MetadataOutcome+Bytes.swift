@@ -100,6 +100,10 @@ extension [UInt8] {
             room.appendLittleEndian(result.lastModifiedMilliseconds)
             room.append(result.bucketVersioning.rawValue)
         }
+        if result.etag.isLong {
+            append(EntityTag.tailMark)
+            result.etag.appendTail(to: &self)
+        }
         guard let checksum = result.checksum else { return append(0) }
         append(checksum.algorithm.rawValue)
         append(checksum.kind.rawValue)
@@ -183,20 +187,24 @@ extension BytesReader {
 
     private mutating func readPut() throws(DecodingFault) -> PutObjectResult {
         guard let version = try readVersionID() else { throw .invalid(field: "version") }
-        let etag = EntityTag(high: try readUInt64(), low: try readUInt64(), partCount: try readUInt16())
+        var etag = EntityTag(high: try readUInt64(), low: try readUInt64(), partCount: try readUInt16())
         let size = try readUInt64()
         let modified = try readUInt64()
         let versioningCode = try readUInt8()
         guard let versioning = BucketVersioning(rawValue: versioningCode) else {
             throw .unknownCode(field: "versioning", code: UInt64(versioningCode))
         }
+        var code = try readUInt8()
+        if code == EntityTag.tailMark {
+            try etag.lengthen(readUInt64(), readUInt64())
+            code = try readUInt8()
+        }
         return PutObjectResult(
-            versionID: version, etag: etag, size: size, lastModifiedMilliseconds: modified, checksum: try readChecksum(),
+            versionID: version, etag: etag, size: size, lastModifiedMilliseconds: modified, checksum: try readChecksum(code),
             bucketVersioning: versioning)
     }
 
-    private mutating func readChecksum() throws(DecodingFault) -> ObjectChecksum? {
-        let code = try readUInt8()
+    private mutating func readChecksum(_ code: UInt8) throws(DecodingFault) -> ObjectChecksum? {
         guard code != 0 else { return nil }
         guard let algorithm = ChecksumAlgorithm(rawValue: code) else {
             throw .unknownCode(field: "checksum", code: UInt64(code))

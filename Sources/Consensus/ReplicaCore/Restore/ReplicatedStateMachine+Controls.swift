@@ -32,6 +32,7 @@ extension ReplicatedStateMachine {
         switch change {
         case .putObject(let request): key = request.key
         case .completeMultipartUpload(let request): key = request.upload.key
+        case .setAttributes(let request): key = request.key
         case .renameObject(let request): key = request.destination
         default: return false
         }

@@ -98,5 +98,5 @@ extension MetadataOperation.Payload {
         }
     }
 
-    var onlyReads: Bool { changes.allSatisfy { $0.opType == .readObject || $0.opType == .checkObject } }
+    var onlyReads: Bool { changes.allSatisfy { $0.opType.onlyReads } }
 }

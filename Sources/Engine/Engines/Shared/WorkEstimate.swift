@@ -18,6 +18,10 @@ struct WorkEstimate {
     func microseconds(of payload: MetadataOperation.Payload) -> Int {
         var (cost, reads) = (OperationCost(), [ReadObject]())
         for change in payload.changes {
+            if case .checkEmpty(let check) = change, isUnversioned(check.bucket) {
+                cost = cost + OperationCost(reads: change.cost.readCount / Self.discountMax)
+                continue
+            }
             guard case .readObject(let read) = change else {
                 cost = cost + change.cost
                 continue
@@ -47,6 +51,13 @@ struct WorkEstimate {
         case .setBucketDocument: return Self.singleMicrosecondsMax
         default: return worst
         }
+    }
+
+    private func isUnversioned(_ bucket: BucketReference) -> Bool {
+        let answer = look { reader throws(MetadataReadError) -> Bool in
+            try reader.bucket(named: bucket.name)?.versioning == .unversioned
+        }
+        return answer == true
     }
 
     private func hasFewParts(_ upload: UploadID) -> Bool {

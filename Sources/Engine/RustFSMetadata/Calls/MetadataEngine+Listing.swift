@@ -63,11 +63,26 @@ extension MetadataEngine {
         in bucket: String, prefix: String = "", delimiter: String = "", after key: String = "", countMax: Int = 1000,
         consistency: ReadConsistency = .linearizable, withBodies: Bool
     ) async throws(MetadataError) -> ObjectPage {
+        try await listObjects(
+            in: bucket, prefix: prefix, delimiter: delimiter, after: key, before: "", countMax: countMax,
+            consistency: consistency, withBodies: withBodies)
+    }
+
+    /// Lists one page of the objects whose keys sort before `end`. An empty string sets no end.
+    ///
+    /// A common prefix is listed only if one of its keys is before the end. The other parameters are those of
+    /// ``listObjects(in:prefix:delimiter:after:countMax:consistency:withBodies:)``.
+    @_disfavoredOverload
+    public func listObjects(
+        in bucket: String, prefix: String = "", delimiter: String = "", after key: String = "", before end: String,
+        countMax: Int = 1000, consistency: ReadConsistency = .linearizable, withBodies: Bool = false
+    ) async throws(MetadataError) -> ObjectPage {
         try checkCount(countMax, in: 1...1000)
         return try await answering { () async throws(EngineError) in
             var request = ListObjects(
                 bucket: core.reference(to: bucket), prefix: Array(prefix.utf8), delimiter: Array(delimiter.utf8),
                 startAfter: Array(key.utf8), maxKeys: countMax, read: ReadOptions(consistency))
+            request.endBefore = Array(end.utf8)
             request.detail = withBodies ? .contents : .stamps
             let page = try await engine.listObjects(request)
             var entries = zip(page.objects, page.stamps).map { ObjectPage.Entry($0, revision: $1.revision) }

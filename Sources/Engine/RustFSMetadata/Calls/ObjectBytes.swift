@@ -72,10 +72,10 @@ struct StoredContent {
             }
             self.init(.inline(ByteBuffer(bytes: bytes)), EntityTag(md5: Array(Insecure.MD5.hash(data: bytes))))
         case .external(let description, let byteCount, let md5):
-            guard md5.count == Insecure.MD5.byteCount else {
-                throw MetadataError(.invalidArgument, "an MD5 must have \(Insecure.MD5.byteCount) bytes, not \(md5.count)")
+            guard md5.count == Insecure.MD5.byteCount || md5.count == 32 else {
+                throw MetadataError(.invalidArgument, "an MD5 must have 16 bytes, and a longer digest 32, not \(md5.count)")
             }
-            self.init(.external(description: ByteBuffer(bytes: description), length: byteCount), EntityTag(md5: md5))
+            self.init(.external(description: ByteBuffer(bytes: description), length: byteCount), EntityTag(digest: md5))
         }
     }
 }
@@ -136,6 +136,7 @@ struct Upload: Sendable {
 
 extension EntityTag {
     var md5: [UInt8] {
-        [high, low].flatMap { half in (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) } }
+        let words = isLong ? [high, low, tailHigh, tailLow] : [high, low]
+        return words.flatMap { half in (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) } }
     }
 }

@@ -18,6 +18,8 @@ public struct Transaction: Sendable {
         case delete(key: String, bucket: String, VersionID?, WriteCondition?, revision: UInt64?)
         case setTags([String: String], key: String, bucket: String)
         case require(WriteCondition?, revision: UInt64?, key: String, bucket: String)
+        case requireEmpty(prefix: String, bucket: String)
+        case setAttributes(ObjectAttributes, key: String, bucket: String, WriteCondition?, revision: UInt64?)
         case get(key: String, bucket: String, withBody: Bool)
     }
 
@@ -58,6 +60,21 @@ public struct Transaction: Sendable {
     /// Adds a step that works like ``MetadataEngine/setObjectTags(_:of:in:)``.
     public mutating func setTags(_ tags: [String: String], of key: String, in bucket: String) {
         steps.append(.setTags(tags, key: key, bucket: bucket))
+    }
+
+    /// Adds a step that replaces all of an object's attributes, including its tags, and keeps its body and its lease.
+    ///
+    /// With versioning, it makes a new version that shares the body. Its result is ``CommittedStep/put(_:)``.
+    public mutating func setAttributes(
+        _ attributes: ObjectAttributes, of key: String, in bucket: String, if condition: WriteCondition? = nil,
+        ifRevision revision: UInt64? = nil
+    ) { steps.append(.setAttributes(attributes, key: key, bucket: bucket, condition, revision: revision)) }
+
+    /// Adds a step that fails the transaction if an object's key starts with the prefix.
+    ///
+    /// A transaction may have 16 such steps, which together may pass over 10,000 keys that delete markers hide.
+    public mutating func requireEmpty(prefix: String, in bucket: String) {
+        steps.append(.requireEmpty(prefix: prefix, bucket: bucket))
     }
 
     /// Adds a step that changes nothing, but fails the transaction unless the object meets the condition.
@@ -101,7 +118,8 @@ public struct StepResult: Sendable, Hashable {
 
     fileprivate init(_ asked: Transaction.Step, _ reply: MetadataReply) throws(MetadataError) {
         switch (asked, reply) {
-        case (.put, .put(let result)): (step, revision) = (.put(WrittenVersion(result)), result.revision)
+        case (.put, .put(let result)), (.setAttributes, .put(let result)):
+            (step, revision) = (.put(WrittenVersion(result)), result.revision)
         case (.delete, .deleted(let result)): (step, revision) = (.deleted(DeletedVersion(result)), result.revision)
         case (.setTags, .put(let result)): revision = result.revision
         case (.get(let key, _, _), .read(let result?)):
@@ -139,11 +157,25 @@ extension MetadataEngine {
             }
         }
         let made = changes
+        try await requireReadableSources(of: made)
         let outcome = try await core.writing { () async throws(EngineError) in try await engine.commit(made) }
         switch outcome {
         case .refused(let index, let error): throw MetadataError(error, stepIndex: index)
         case .committed(let replies):
             return try zip(transaction.steps, replies).map { pair throws(MetadataError) in try StepResult(pair.0, pair.1) }
+        }
+    }
+
+    private func requireReadableSources(of changes: [MetadataChange]) async throws(MetadataError) {
+        let replacements = changes.compactMap { Replacement($0) }
+        // A missing bucket is reported by the commit, which knows the step.
+        let versioned = replacements.filter {
+            (engine.bucketAtHand($0.bucket.name)?.versioning ?? .unversioned) != .unversioned
+        }
+        if versioned.isEmpty { return }
+        let failures = try await answering { () async throws(EngineError) in try await engine.probe(versioned) { _ in nil } }
+        for case (let replacement, .body(let error)) in failures {
+            throw MetadataError(error, stepIndex: changes.firstIndex { Replacement($0) == replacement } ?? 0)
         }
     }
 
@@ -165,6 +197,13 @@ extension MetadataEngine {
                 return .setObjectTagging(
                     SetObjectTagging(
                         bucket: core.reference(to: bucket), key: try ObjectKey(key), tags: ResourceTag.sorted(tags)))
+            case (.requireEmpty(let prefix, let bucket), _):
+                return .checkEmpty(try CheckEmpty(bucket: core.reference(to: bucket), prefix: Array(prefix.utf8)))
+            case (.setAttributes(let attributes, let key, let bucket, let condition, let revision), _):
+                return .setAttributes(
+                    SetObjectAttributes(
+                        bucket: core.reference(to: bucket), key: try ObjectKey(key), attributes: attributes.stored,
+                        conditions: WriteConditions(condition, revision: revision)))
             case (.get(let key, let bucket, let withBody), _):
                 return .readObject(ReadObject(bucket: core.reference(to: bucket), key: try ObjectKey(key), withBody: withBody))
             case (.require(let condition, let revision, let key, let bucket), _):

@@ -112,7 +112,7 @@ public struct Changes: AsyncSequence, Sendable {
         var request: ListChanges
         let withBodies: Bool
         /// In reverse.
-        private var page: [Change] = []
+        var page: [Change] = []
         private var pace = WatchPace()
 
         init(engine: any EngineCore.Engine, request: ListChanges, withBodies: Bool) {
@@ -128,22 +128,27 @@ public struct Changes: AsyncSequence, Sendable {
         ///   ``MetadataError/Code/unavailable`` if the engine is closed.
         public mutating func next(isolation actor: isolated (any Actor)? = #isolation) async throws(MetadataError) -> Change? {
             while page.isEmpty {
-                let request = request
-                let found = try await answering { () async throws(EngineError) in
-                    try await ChangePage(request, withBodies: withBodies, from: engine)
-                }
-                self.request.goOn(from: found.position)
-                page = found.changes.reversed()
-                pace.found(page.count)
-                if page.isEmpty, found.isLast {
-                    await engine.publication.wait(beyond: found.position.position.index, pace: pace)
-                }
+                try await readPage(mayWait: true, isolation: actor)
                 if Task.isCancelled { return nil }
             }
             return page.removeLast()
         }
 
         public mutating func next() async throws(MetadataError) -> Change? { try await next(isolation: nil) }
+
+        /// - Parameter mayWait: at the end of the feed, it returns only once there may be more.
+        mutating func readPage(mayWait: Bool, isolation actor: isolated (any Actor)?) async throws(MetadataError) {
+            let request = request
+            let found = try await answering { () async throws(EngineError) in
+                try await ChangePage(request, withBodies: withBodies, from: engine)
+            }
+            self.request.goOn(from: found.position)
+            page = found.changes.reversed()
+            pace.found(page.count)
+            if mayWait, page.isEmpty, found.isLast {
+                await engine.publication.wait(beyond: found.position.position.index, pace: pace)
+            }
+        }
     }
 }
 

@@ -47,7 +47,8 @@ package struct SourceHead: Sendable {
         else { throw MigrationError("the object has no valid size, ETag or time") }
         let etag = EntityTag(ofSource: tag)
         (self.size, self.tag, self.etag, modifiedMilliseconds) = (size, tag, etag, modified)
-        digest = ETagMatch(text: tag) == .foreign ? .absent : Self.digest(byEncryption: headers)
+        let match = ETagMatch(text: tag)
+        digest = match == .foreign || match.isLong ? .absent : Self.digest(byEncryption: headers)
         checksum = Self.checksum(in: headers, partCount: etag.partCount)
         metadata = Self.metadata(in: headers)
         encryption = headers.first(name: "x-amz-server-side-encryption").map { algorithm in

@@ -99,10 +99,10 @@ package struct SourceBucketPage: Sendable {
 }
 
 extension EntityTag {
-    /// A tag of a form that we do not have is stood for by its hash.
+    /// A tag that cannot be an MD5 is stood for by its hash.
     init(ofSource text: String) {
-        self =
-            EntityTag(unquoted: text.filter { $0 != "\"" }) ?? EntityTag(md5: Array(Insecure.MD5.hash(data: Array(text.utf8))))
+        let tag = EntityTag(unquoted: text.filter { $0 != "\"" }).flatMap { $0.isLong ? nil : $0 }
+        self = tag ?? EntityTag(md5: Array(Insecure.MD5.hash(data: Array(text.utf8))))
     }
 
     var digest: [UInt8] { [high, low].flatMap { word in (0..<8).map { UInt8(truncatingIfNeeded: word >> (56 - 8 * $0)) } } }

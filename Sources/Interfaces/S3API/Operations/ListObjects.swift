@@ -140,8 +140,8 @@ extension XMLWriter {
 
     /// Room is made for all keys of a piece, even if the second needs an escape.
     private static var pieceKeyCountMax: Int { 32 }
-    /// From `<Contents>` to `</Size>` without the key: 88 of markup, date 24, ETag 38, checksum 128, size 20.
-    private static var fieldsByteCountMax: Int { 298 }
+    /// From `<Contents>` to `</Size>` without the key: 88 of markup, date 24, ETag 70, checksum 128, size 20.
+    private static var fieldsByteCountMax: Int { 330 }
 
     /// - Returns: how many objects are written whole: up to the next key that needs an escape.
     private mutating func contents(_ objects: ListedObjects, behindFirstKeyOf indices: Range<Int>, end: Span<UInt8>) -> Int {

@@ -1,14 +1,14 @@
 /// A reply in a `RequestRecord`.
 extension MetadataReply: FieldRecord {
     private enum Code: UInt8 {
-        case done, put, deleted, uploadCreated, number, read
+        case done, put, deleted, uploadCreated, number, read, putWithLongTag
     }
 
     package func append(to bytes: inout [UInt8]) {
         switch self {
         case .done: bytes.append(Code.done.rawValue)
         case .put(let put):
-            bytes.append(Code.put.rawValue)
+            bytes.append((put.etag.isLong ? Code.putWithLongTag : Code.put).rawValue)
             put.versionID.append(to: &bytes)
             bytes.appendLittleEndian(put.etag.high)
             bytes.appendLittleEndian(put.etag.low)
@@ -18,6 +18,7 @@ extension MetadataReply: FieldRecord {
             bytes.appendOptional(put.checksum)
             bytes.append(put.bucketVersioning.rawValue)
             bytes.appendLittleEndian(put.revision)
+            if put.etag.isLong { put.etag.appendTail(to: &bytes) }
         case .deleted(let deleted):
             bytes.append(Code.deleted.rawValue)
             bytes.appendOptional(deleted.versionID)
@@ -36,17 +37,19 @@ extension MetadataReply: FieldRecord {
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
-        switch try reader.readCode(bytes) as Code {
+        let code: Code = try reader.readCode(bytes)
+        switch code {
         case .done: self = .done
-        case .put:
-            self = try .put(
-                PutObjectResult(
-                    versionID: ObjectVersionID(&reader, bytes),
-                    etag: EntityTag(
-                        high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), partCount: reader.readUInt16(bytes)),
-                    size: reader.readUInt64(bytes), lastModifiedMilliseconds: reader.readUInt64(bytes),
-                    checksum: reader.readOptional(bytes), bucketVersioning: reader.readCode(bytes),
-                    revision: reader.readUInt64(bytes)))
+        case .put, .putWithLongTag:
+            var put = try PutObjectResult(
+                versionID: ObjectVersionID(&reader, bytes),
+                etag: EntityTag(
+                    high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), partCount: reader.readUInt16(bytes)),
+                size: reader.readUInt64(bytes), lastModifiedMilliseconds: reader.readUInt64(bytes),
+                checksum: reader.readOptional(bytes), bucketVersioning: reader.readCode(bytes),
+                revision: reader.readUInt64(bytes))
+            if code == .putWithLongTag { try put.etag.readTail(&reader, bytes) }
+            self = .put(put)
         case .deleted:
             self = try .deleted(
                 DeleteObjectResult(

@@ -58,6 +58,12 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case fenceOwnedRequest = 52
     case amendQuota = 53
     case noteBackup = 54
+    case checkEmpty = 55
+    case setAttributes = 56
+
+    /// It changes nothing, and its reply says nothing.
+    package var isCheck: Bool { self == .checkObject || self == .checkEmpty }
+    package var onlyReads: Bool { self == .readObject || isCheck }
 }
 
 /// One change of the metadata, with its request. Indirect, because a request has many fields, and a change passes through many hands.
@@ -103,6 +109,8 @@ package indirect enum MetadataChange: Hashable, Sendable {
     case recoverBodies([BodyID])
     case tidyParts(TidyParts)
     case noteBackup(NoteBackup)
+    case checkEmpty(CheckEmpty)
+    case setAttributes(SetObjectAttributes)
 }
 
 extension MetadataChange {
@@ -150,6 +158,8 @@ extension MetadataChange {
         case .recoverBodies(let ids): visitor.visit(RecoverBodies(ids: ids))
         case .tidyParts(let request): visitor.visit(request)
         case .noteBackup(let request): visitor.visit(request)
+        case .checkEmpty(let request): visitor.visit(request)
+        case .setAttributes(let request): visitor.visit(request)
         }
     }
 
@@ -197,6 +207,8 @@ extension MetadataChange {
         case .recoverBodies: try RecoverBodies(from: &decoder).change
         case .tidyParts: try TidyParts(from: &decoder).change
         case .noteBackup: try NoteBackup(from: &decoder).change
+        case .checkEmpty: try CheckEmpty(from: &decoder).change
+        case .setAttributes: try SetObjectAttributes(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

@@ -48,12 +48,17 @@ extension RenameObject {
 }
 
 extension UpdateObjectMetadata { var cost: OperationCost { .edit } }
+extension SetObjectAttributes { var cost: OperationCost { .version + .lookup + .inlineBody } }
 extension SetObjectTagging { var cost: OperationCost { .edit } }
 extension SetObjectACL { var cost: OperationCost { .edit } }
 extension SetObjectLock { var cost: OperationCost { .edit } }
 extension RewrapKey { var cost: OperationCost { .rewrite } }
 extension CheckObject { var cost: OperationCost { .bucket + .lookup } }
 extension ReadObject { var cost: OperationCost { .bucket + .lookup + (withBody ? .partList : OperationCost()) } }
+
+extension CheckEmpty {
+    var cost: OperationCost { .bucket + .lookup + OperationCost(reads: 1, bytes: 4300) * Self.hiddenKeyCountMax }
+}
 
 extension ExpireObjects {
     var cost: OperationCost {

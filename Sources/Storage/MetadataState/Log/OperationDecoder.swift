@@ -194,11 +194,24 @@ struct OperationDecoder: ~Escapable {
         try EntityTag(high: readUInt64(), low: readUInt64(), partCount: readUInt16())
     }
 
+    /// Reads the tail of a long tag, if one follows.
+    @inline(__always)
+    mutating func readTail(of etag: inout EntityTag) throws(DecodingError) {
+        guard offset < bytes.count, bytes[offset] == EntityTag.tailMark else { return }
+        offset += 1
+        try etag.lengthen(readUInt64(), readUInt64())
+    }
+
     mutating func readMatch() throws(DecodingError) -> ETagMatch {
         switch try readUInt8() {
         case 0: return .any
         case 1: return .tag(try readETag())
         case 2: return .foreign
+        case EntityTag.tailMark:
+            let (high, low) = (try readUInt64(), try readUInt64())
+            var etag = try readETag()
+            etag.lengthen(high, low)
+            return .tag(etag)
         default: throw DecodingError("a condition is of an unknown kind")
         }
     }

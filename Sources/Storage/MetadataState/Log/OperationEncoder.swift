@@ -163,17 +163,25 @@ struct OperationEncoder: RequestVisitor {
         write(owner.displayName)
     }
 
+    /// Without the tail of a long tag.
     mutating func write(_ etag: EntityTag) {
         writeInteger(etag.high)
         writeInteger(etag.low)
         writeInteger(etag.partCount)
     }
 
+    @inline(never)
+    mutating func writeTail(of etag: EntityTag) {
+        bytes.append(EntityTag.tailMark)
+        writeInteger(etag.tailHigh)
+        writeInteger(etag.tailLow)
+    }
+
     mutating func write(_ match: ETagMatch) {
         switch match {
         case .any: bytes.append(0)
         case .tag(let etag):
-            bytes.append(1)
+            if etag.isLong { writeTail(of: etag) } else { bytes.append(1) }
             write(etag)
         case .foreign: bytes.append(2)
         }

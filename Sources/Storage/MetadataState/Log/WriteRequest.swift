@@ -92,6 +92,9 @@ struct OperationTraits {
     func under(_ conditions: borrowing WriteConditions) -> OperationTraits {
         var traits = self
         if conditions.needsCoordination { traits.neededVersion = max(neededVersion, .coordination) }
+        if conditions.ifMatch.count + conditions.ifNoneMatch.count > 0, conditions.hasLongTag() {
+            traits.neededVersion = max(neededVersion, .storeCalls)
+        }
         return traits
     }
 }

@@ -30,7 +30,7 @@ extension CompleteMultipartUpload: LoggedRequest {
     var objectKeys: [ObjectKey] { [upload.key] }
     var traits: OperationTraits {
         let needed = parts.reduce(ClusterVersion.needed(for: checksum?.algorithm)) {
-            max($0, .needed(for: $1.checksum?.algorithm))
+            max($0, $1.etag.isLong ? ClusterVersion.storeCalls : .needed(for: $1.checksum?.algorithm))
         }
         return OperationTraits(.completeMultipartUpload, needs: needed, body: nil, extraByteCount: 128 * parts.count).under(
             conditions)

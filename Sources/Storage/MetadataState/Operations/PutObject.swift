@@ -50,11 +50,12 @@ extension PutObject: LoggedRequest {
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
         guard let protection else {
-            return OperationTraits(.putObject, needs: .needed(for: checksum?.algorithm), body: body, extraByteCount: 0).under(
-                conditions)
+            let needed: ClusterVersion = etag.isLong ? .storeCalls : .needed(for: checksum?.algorithm)
+            return OperationTraits(.putObject, needs: needed, body: body, extraByteCount: 0).under(conditions)
         }
         return OperationTraits(
-            .putProtectedObject, needs: .controls, body: body, extraByteCount: protection.encryption?.byteCount ?? 0
+            .putProtectedObject, needs: etag.isLong ? .storeCalls : .controls, body: body,
+            extraByteCount: protection.encryption?.byteCount ?? 0
         ).under(conditions)
     }
 
@@ -83,18 +84,20 @@ extension PutObject: LoggedRequest {
         encoder.write(owner)
         encoder.write(conditions)
         if let protection { encoder.write(record: protection) }
+        if etag.isLong { encoder.writeTail(of: etag) }
         encoder.write(body)
     }
 
     convenience init(from decoder: inout OperationDecoder) throws(DecodingError) {
         let bucket = try decoder.readBucket()
         let key = try decoder.readKey()
-        let etag = try decoder.readETag()
+        var etag = try decoder.readETag()
         let checksum = try decoder.readChecksum()
         let attributes = try decoder.readAttributes()
         let owner = try Owner(canonicalID: decoder.readText(sharing: bucket.requiredOwner), displayName: decoder.readText())
         let conditions = try decoder.readConditions()
         let protection = decoder.changeType == .putProtectedObject ? try decoder.readRecord() as ObjectProtection : nil
+        try decoder.readTail(of: &etag)
         self.init(
             bucket: bucket, key: key, body: try decoder.readBody(), etag: etag, checksum: checksum, attributes: attributes,
             owner: owner, conditions: conditions, protection: protection)

@@ -33,6 +33,7 @@ extension PutPart: LoggedRequest {
     var traits: OperationTraits {
         var needed = max(.needed(for: checksum?.algorithm), crc64 == nil ? .first : ClusterVersion.moreChecksums)
         if case .external = body { needed = .coordination }
+        if etag.isLong { needed = .storeCalls }
         return OperationTraits(crc64 == nil ? .putPart : .putPartWithCRC64, needs: needed, body: body, extraByteCount: 0)
     }
 
@@ -42,15 +43,18 @@ extension PutPart: LoggedRequest {
         encoder.write(etag)
         encoder.write(checksum)
         if let crc64 { encoder.writeInteger(crc64) }
+        if etag.isLong { encoder.writeTail(of: etag) }
         encoder.write(body)
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         upload = try decoder.readUpload()
         number = try decoder.readUInt16()
-        etag = try decoder.readETag()
+        var tag = try decoder.readETag()
         checksum = try decoder.readChecksum()
         crc64 = decoder.changeType == .putPartWithCRC64 ? try decoder.readUInt64() : nil
+        try decoder.readTail(of: &tag)
+        etag = tag
         body = try decoder.readBody()
     }
 }

@@ -17,6 +17,8 @@ package struct KeyRange: Hashable, Sendable {
     private let fallbacks: [Int]
     /// Empty: from the start.
     package var marker: [UInt8]
+    /// Keys from this one on are left out, before any are folded. Empty: none is.
+    package var end: [UInt8] = []
 
     package init(prefix: [UInt8], delimiter: [UInt8], marker: [UInt8]) {
         self.prefix = prefix
@@ -111,7 +113,12 @@ package struct KeyScan<Reader: KeyValueReader> {
         case .afterKey: start = entryMarker.map { $0 + [0] } ?? KeySchema.past(bucket, range.marker)
         }
         do throws(KeyValueStoreError) {
-            let upperBound = KeySchema.upperBound(bucket, prefix: range.prefix)
+            var upperBound = KeySchema.upperBound(bucket, prefix: range.prefix)
+            if !range.end.isEmpty {
+                let end = KeySchema.lowerBound(bucket, prefix: range.end)
+                guard start.lexicographicallyPrecedes(end) else { return nil }
+                if end.lexicographicallyPrecedes(upperBound) { upperBound = end }
+            }
             let cursor = try reader.makeCursor(in: family, from: lowerBound, to: upperBound, tier: tier)
             var scan = KeyScan(cursor: cursor, bucket: bucket)
             try scan.cursor.seek(to: position ?? start)

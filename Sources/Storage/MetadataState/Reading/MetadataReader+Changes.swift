@@ -164,6 +164,9 @@ extension ListChanges {
 }
 
 extension CommitPosition {
+    /// Whether no change of the same log entry can follow.
+    package var endsEntry: Bool { offset == .max }
+
     /// The one that follows, whether something stands there or not.
     var next: CommitPosition {
         offset == .max ? CommitPosition(index: index + 1, offset: 0) : CommitPosition(index: index, offset: offset + 1)

@@ -27,7 +27,8 @@ extension MetadataReader {
         present: UInt64 = .max
     ) throws(MetadataReadError) {
         let countMax = min(max(request.maxKeys, 0), Self.pageCountMax)
-        let range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.startAfter)
+        var range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.startAfter)
+        if !request.endBefore.isEmpty { range.end = request.endBefore }
         var lookingBack = request.moment.map { LookingBack($0, present: present) }
         var position: [UInt8]?
         if case .at(let key) = partial.place { position = key } else { try lookingBack?.check(bucket, self) }

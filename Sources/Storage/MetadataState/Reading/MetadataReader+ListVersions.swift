@@ -49,7 +49,8 @@ extension MetadataReader {
     private func beginVersions(
         _ request: ListObjectVersions, in bucket: BucketRecord
     ) throws(MetadataReadError) -> VersionWalk<Reader>? {
-        let range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.keyMarker)
+        var range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.keyMarker)
+        if !request.endBefore.isEmpty { range.end = request.endBefore }
         var entryMarker: [UInt8]?
         var newest: CommitPosition?
         if let versionMarker = request.versionMarker, ScanStart(range) == .afterKey {

@@ -4,7 +4,7 @@ import KeyValueStore
 /// Stored content that is about to take the place of a key's content without being read.
 package struct Replacement: Hashable, Sendable {
     package enum Source: Hashable, Sendable {
-        /// The current version of another key.
+        /// The current version of another key, or of the same one if it gets new attributes.
         case object(ObjectKey)
         case upload(UploadID, parts: [UInt16])
         /// A version of the same key, behind which older ones expire.
@@ -32,6 +32,7 @@ package struct Replacement: Hashable, Sendable {
         switch change {
         case .renameObject(let rename):
             self.init(in: rename.bucket, of: rename.destination, by: .object(rename.source))
+        case .setAttributes(let update): self.init(in: update.bucket, of: update.key, by: .object(update.key))
         case .completeMultipartUpload(let completion):
             let upload = completion.upload
             self.init(in: upload.bucket, of: upload.key, by: .upload(upload.uploadID, parts: completion.parts.map(\.number)))
@@ -51,6 +52,13 @@ extension MetadataReader {
         let key = replacement.key
         switch replacement.source {
         case .successor(let position): return try needs(of: version(of: key, storedAt: position, in: bucket, isLatest: false))
+        case .object(let source) where source == key:
+            // Other content is lost only if a noncurrent null version is replaced.
+            guard bucket.versioning == .suspended, let current = try newest(of: key, in: bucket),
+                !current.record.flags.contains(.isNull),
+                try nullVersion(of: key, in: bucket)?.record.flags.contains(.isDeleteMarker) == false
+            else { return Replacement.Needs() }
+            return try needs(of: current)
         case .object(let source):
             return try needs(of: hasContent(replacement, in: bucket) ? newest(of: source, in: bucket) : nil)
         case .upload(let id, let numbers):

@@ -129,8 +129,8 @@ package struct ChangeRecord: Hashable, Sendable {
     /// It is stored, so that an event that is repeated after an upgrade keeps its sequencer.
     package var isSequencedByRevision: Bool { revision != 0 && revisedLayout == Self.sequencedLayoutVersion }
 
-    /// From the layout version to the ETag, the longest version id, and three lengths. To write more than is counted traps.
-    private static let fixedByteCountMax = 61 + (1 + KeySchema.positionByteCount) + 3 * 2
+    /// From the layout version to the end of a long ETag, the longest version id, and three lengths. To write more than is counted traps.
+    private static let fixedByteCountMax = 78 + (1 + KeySchema.positionByteCount) + 3 * 2
 
     package func encode() -> [UInt8] {
         let byteCountMax =
@@ -148,6 +148,10 @@ package struct ChangeRecord: Hashable, Sendable {
             bytes.appendLittleEndian(etag.high)
             bytes.appendLittleEndian(etag.low)
             bytes.appendLittleEndian(etag.partCount)
+            if etag.isLong {
+                bytes.append(EntityTag.tailMark)
+                etag.appendTail(to: &bytes)
+            }
             switch versionID {
             case nil: bytes.append(0)
             case .null?: bytes.append(1)
@@ -178,10 +182,15 @@ package struct ChangeRecord: Hashable, Sendable {
         let preceding = try reader.readUInt64(bytes)
         let bucketID = BucketID(try reader.readUInt64(bytes))
         let size = try reader.readUInt64(bytes)
-        let etag = EntityTag(
+        var etag = EntityTag(
             high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes), partCount: try reader.readUInt16(bytes))
+        var code = try reader.readUInt8(bytes)
+        if code == EntityTag.tailMark {
+            try etag.readTail(&reader, bytes)
+            code = try reader.readUInt8(bytes)
+        }
         var versionID: ObjectVersionID?
-        switch try reader.readUInt8(bytes) {
+        switch code {
         case 0: break
         case 1: versionID = .null
         case 2:

@@ -140,11 +140,13 @@ package struct PartRecord: Hashable, Sendable {
         bytes.append(code)
         bytes.append(checksum?.algorithm.rawValue ?? 0)
         bytes.append(checksum?.kind.rawValue ?? 0)
-        bytes.append((crc64 == nil ? 0 : 1) | (isEncrypted ? 2 : 0))
+        let flags: UInt8 = (crc64 == nil ? 0 : 1) | (isEncrypted ? 2 : 0)
+        bytes.append(etag.isLong ? flags | 4 : flags)
         bytes.appendLittleEndian(modifiedMilliseconds)
         bytes.appendLittleEndian(size)
         bytes.appendLittleEndian(etag.high)
         bytes.appendLittleEndian(etag.low)
+        if etag.isLong { etag.appendTail(to: &bytes) }
         switch location {
         case .empty: break
         case .inline(let hash), .external(let hash): bytes.appendLittleEndian(hash)
@@ -170,10 +172,11 @@ package struct PartRecord: Hashable, Sendable {
         let checksumCode = try ChecksumCode.read(
             algorithm: algorithmCode, kind: try reader.readUInt8(bytes), record: "PartRecord")
         let flags = try reader.readUInt8(bytes)
-        guard flags <= 3 else { throw RecordDamage("PartRecord", "a flag is unknown") }
+        guard flags <= 7 else { throw RecordDamage("PartRecord", "a flag is unknown") }
         let modified = try reader.readUInt64(bytes)
         let size = try reader.readUInt64(bytes)
-        let etag = EntityTag(high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes))
+        var etag = EntityTag(high: try reader.readUInt64(bytes), low: try reader.readUInt64(bytes))
+        if flags & 4 != 0 { try etag.readTail(&reader, bytes) }
         let location: PartLocation
         switch code {
         case emptyCode: location = .empty

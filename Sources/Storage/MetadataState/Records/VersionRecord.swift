@@ -77,8 +77,8 @@ package struct VersionRecord: Hashable, Sendable {
         self.token = token
     }
 
-    /// Where the fields of fixed width stand. After them: owner's id, owner's name, storage class, checksum digest, body id, token,
-    /// the rest of the attributes, the protection.
+    /// Where the fields of fixed width stand. After them: owner's id, owner's name, storage class, checksum digest, body id, the
+    /// tail of a long tag, token, the rest of the attributes, the protection.
     package enum Layout {
         package static let version: UInt8 = 2
         /// The record ends in its revision.
@@ -101,21 +101,24 @@ package struct VersionRecord: Hashable, Sendable {
         package static let etagLowOffset = 36
         package static let bodyHashOffset = 44
         package static let headByteCount = 52
+        /// Added to the checksum kind if the entity tag is long.
+        package static let longTagFlag: UInt8 = 128
         /// In place of a length: there is no such text.
         package static let absentLength = UInt16.max
     }
 
     package func encode() -> [UInt8] {
         let storageClass = attributes.storageClass
+        let spareByteCount: Int = etag.isLong ? 32 : 16
         let byteCountMax =
             Layout.headByteCount + owner.canonicalID.utf8.count + owner.displayName.utf8.count + (storageClass?.utf8.count ?? 0)
             + (checksum?.digest.count ?? 0) + KeySchema.bodyIDByteCount + IdempotencyToken.byteCount
-            + attributes.encodedByteCountMax + 16
+            + attributes.encodedByteCountMax + spareByteCount
         var record = [UInt8](byteCountMax: byteCountMax) { bytes in
             bytes.append(revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion)
             bytes.append(flags.rawValue)
             bytes.append(checksum?.algorithm.rawValue ?? 0)
-            bytes.append(checksum?.kind.rawValue ?? 0)
+            bytes.append((checksum?.kind.rawValue ?? 0) | (etag.isLong ? Layout.longTagFlag : 0))
             bytes.appendLittleEndian(etag.partCount)
             bytes.appendLittleEndian(UInt16(owner.canonicalID.utf8.count))
             bytes.appendLittleEndian(UInt16(owner.displayName.utf8.count))
@@ -133,6 +136,7 @@ package struct VersionRecord: Hashable, Sendable {
                 bytes.appendLittleEndian(bodyID.origin)
                 bytes.appendLittleEndian(bodyID.sequence)
             }
+            if etag.isLong { etag.appendTail(to: &bytes) }
             if let token {
                 bytes.appendLittleEndian(token.high)
                 bytes.appendLittleEndian(token.low)
@@ -165,6 +169,7 @@ package struct VersionRecord: Hashable, Sendable {
         if head.flags.contains(.hasSingleBody) {
             bodyID = BodyID(origin: try reader.readUInt64(bytes), sequence: try reader.readUInt64(bytes))
         }
+        if head.etag.isLong { _ = try reader.skip(16, bytes) }
         var token: IdempotencyToken?
         if head.flags.contains(.hasToken) {
             token = IdempotencyToken(

@@ -7,7 +7,7 @@ package struct VersionRecordHead: Hashable, Sendable {
     package let flags: VersionFlags
     package let modifiedMilliseconds: UInt64
     package let size: UInt64
-    package let etag: EntityTag
+    package private(set) var etag: EntityTag
     package let checksumAlgorithm: ChecksumAlgorithm?
     package let checksumKind: ObjectChecksum.Kind?
     package let bodyHash: UInt64
@@ -25,10 +25,11 @@ package struct VersionRecordHead: Hashable, Sendable {
             throw RecordDamage("VersionRecord", "its layout version is unknown")
         }
         let flags = VersionFlags(rawValue: bytes.byte(at: Layout.flagsOffset))
+        let kind = bytes.byte(at: Layout.checksumKindOffset)
         let checksum = try ChecksumCode.read(
-            algorithm: bytes.byte(at: Layout.checksumAlgorithmOffset), kind: bytes.byte(at: Layout.checksumKindOffset),
+            algorithm: bytes.byte(at: Layout.checksumAlgorithmOffset), kind: kind & ~Layout.longTagFlag,
             record: "VersionRecord")
-        let head = VersionRecordHead(
+        var head = VersionRecordHead(
             flags: flags,
             modifiedMilliseconds: bytes.littleEndianUInt64(at: Layout.modifiedOffset),
             size: bytes.littleEndianUInt64(at: Layout.sizeOffset),
@@ -43,6 +44,10 @@ package struct VersionRecordHead: Hashable, Sendable {
             storageClassLength: bytes.littleEndianUInt16(at: Layout.storageClassLengthOffset))
         let end = head.bodyIDOffset + (flags.contains(.hasSingleBody) ? 16 : 0)
         guard end <= bytes.byteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
+        if kind & Layout.longTagFlag != 0 {
+            guard end + 16 <= bytes.byteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
+            head.etag.lengthen(bytes.littleEndianUInt64(at: end), bytes.littleEndianUInt64(at: end + 8))
+        }
         return head
     }
 

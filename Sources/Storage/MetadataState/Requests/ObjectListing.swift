@@ -6,6 +6,8 @@ package struct ListObjects: Hashable, Sendable {
     /// Keys and common prefixes strictly after this (V1 `marker`, V2 `start-after`, or decoded from a token). A value that
     /// ends a common prefix, as V1 clients send back, skips that whole folder.
     package var startAfter: [UInt8]
+    /// Only keys before this one are listed or folded. Empty: all.
+    package var endBefore: [UInt8] = []
     /// 0…1000; keys and common prefixes count alike. 0 gives an empty page that is not truncated.
     package var maxKeys: Int
     /// The bucket as it was then; `nil`: as it is.

@@ -8,6 +8,8 @@ package struct ListObjectVersions: Hashable, Sendable {
     package var versionMarker: ObjectVersionID?
     /// The page has `infos`, and ends after about a megabyte.
     package var wantsInfos = false
+    /// Only keys before this one are listed or folded. Empty: all.
+    package var endBefore: [UInt8] = []
     package var maxKeys: Int
     package var read: ReadOptions
 

@@ -4,6 +4,8 @@ package enum ETagMatch: Hashable, Sendable {
     case tag(EntityTag)
     /// A syntactically valid tag that none of ours can equal.
     case foreign
+
+    package var isLong: Bool { if case .tag(let tag) = self { tag.isLong } else { false } }
 }
 
 /// Conditions on a write, decided inside `apply` against the key's newest version (a delete marker counts as no object).
@@ -39,6 +41,9 @@ package struct WriteConditions: Hashable, Sendable {
     }
 
     var needsCoordination: Bool { ifRevision != nil || lease !== nil }
+
+    @inline(never)
+    func hasLongTag() -> Bool { ifMatch.contains { $0.isLong } || ifNoneMatch.contains { $0.isLong } }
 }
 
 /// By what a request is known when it comes again.

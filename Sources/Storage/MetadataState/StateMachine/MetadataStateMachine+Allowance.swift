@@ -129,7 +129,7 @@ extension MetadataChange {
     var passesFullAllowance: Bool {
         switch self {
         case .deleteObject, .deleteBucket, .abortMultipartUpload, .expireObjects, .revokeLease, .acknowledgeReleased,
-            .completeMultipartUpload, .setObjectLock, .rewrapKey, .checkObject:
+            .completeMultipartUpload, .setObjectLock, .rewrapKey, .checkObject, .checkEmpty:
             true
         // Narrowing a grant can split it in two.
         case .setObjectACL(let request): request.accessControlList.utf8.count <= 512

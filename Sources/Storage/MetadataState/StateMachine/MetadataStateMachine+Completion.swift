@@ -116,6 +116,9 @@ extension MetadataStateMachine {
         for part in parts {
             md5s.appendBigEndian(part.record.etag.high)
             md5s.appendBigEndian(part.record.etag.low)
+            guard part.record.etag.isLong else { continue }
+            md5s.appendBigEndian(part.record.etag.tailHigh)
+            md5s.appendBigEndian(part.record.etag.tailLow)
         }
         return EntityTag(md5: Array(Insecure.MD5.hash(data: md5s)), partCount: UInt16(parts.count))
     }

@@ -23,7 +23,11 @@ extension MetadataStateMachine {
         if let refusal = request.conditions.refusal(destination.newest) {
             throw .refused(EngineError(.preconditionFailed, refusal.detail).about(destination.object))
         }
-        if !request.emptiedPrefix.isEmpty { try requireLast(request.source, of: request.emptiedPrefix, bucket, writer) }
+        if !request.emptiedPrefix.isEmpty {
+            // Another object may have been put after the objects were counted.
+            let countMax = Self.emptiedKeyCountMax - 1
+            try requireEmpty(request.emptiedPrefix, except: request.source, passing: countMax, bucket, writer)
+        }
 
         if bucket.controls.isUnderQuota {
             let bytes = try Int(object.head.size) - replacedSize(destination, writer) - replacedSize(source, writer)
@@ -65,24 +69,5 @@ extension MetadataStateMachine {
         else { return nil }
         guard earlier.parameters == token.parameters else { throw .refused(.idempotencyMismatch) }
         return Self.result(record, record.flags.versionID(at: object.position), destination.bucket)
-    }
-
-    /// Refuses if there is another object whose key begins so: it was put after the objects were counted.
-    private func requireLast(
-        _ key: ObjectKey, of prefix: [UInt8], _ bucket: BucketView, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) {
-        let (start, end) = (KeySchema.lowerBound(bucket.id, prefix: prefix), KeySchema.upperBound(bucket.id, prefix: prefix))
-        let pastOwn = KeySchema.past(bucket.id, key.bytes)
-        var count = 0
-        try writer.survey(KeySchema.objects, from: start, to: end, VersionRecordHead.decode) {
-            (found, head) throws(ApplyStop) in
-            var past = Array(found.dropLast(KeySchema.positionByteCount))
-            guard past.popLast() == KeySchema.terminator else { throw .damaged("VersionRecord", "its key is malformed") }
-            past.append(KeySchema.pastTerminator)
-            guard head.isDeleteMarker || past == pastOwn else { throw .refused(.prefixHasOthers) }
-            count += 1
-            if count == Self.emptiedKeyCountMax { throw .refused(.limitExceeded, "Too many deleted keys have the prefix.") }
-            return .seek(past)
-        }
     }
 }

@@ -15,7 +15,7 @@ extension MetadataStateMachine {
             guard record.replies.isEmpty, record.attempt <= attempt.number else { return EngineError(.repeatedRequest) }
         }
         let changes = operation.payload.changes
-        if changes.allSatisfy({ $0.opType == .readObject || $0.opType == .checkObject }) { return nil }
+        if changes.allSatisfy({ $0.opType.onlyReads }) { return nil }
         if changes.contains(where: { $0.opType == .readObject }), let lack = try lackOfRoom(\.lasting, for: attempt, writer) {
             return lack
         }
@@ -76,7 +76,7 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) {
         var replies: [MetadataReply] = []
         for (change, result) in zip(operation.payload.changes, outcome.results) {
-            if case .success(let reply) = result, change.opType != .checkObject { replies.append(reply) }
+            if case .success(let reply) = result, !change.opType.isCheck { replies.append(reply) }
         }
         // What only reads can be done again, and its replies may be large.
         if replies.allSatisfy({ if case .read = $0 { true } else { false } }) { return }

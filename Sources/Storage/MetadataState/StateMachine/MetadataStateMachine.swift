@@ -46,6 +46,8 @@ package struct MetadataStateMachine {
     private(set) var entry: (index: UInt64, milliseconds: UInt64) = (0, 0)
     /// What the operation in progress has read (`ReadObject`).
     var readByteCount = 0
+    /// What the operation in progress has used of the limits of `CheckEmpty` and `SetObjectAttributes`.
+    var spent = (checkCount: 0, hiddenKeyCount: 0, copiedByteCount: 0)
     /// How many more parts the operation in progress may handle (`PartLimits`).
     var partAllowance = 0
     /// Of the descriptions and manifests that deletions have gone through. An operation that can end early sets it to 0 first.
@@ -112,6 +114,7 @@ package struct MetadataStateMachine {
         if case .change(.putObject) = operation.payload {
         } else {
             stop = stopwatch?()
+            spent = (0, 0, 0)
             try findLostMarks(for: operation.payload, in: transaction)
         }
         defer { stop?() }
@@ -332,6 +335,8 @@ package struct MetadataStateMachine {
         case .setBucketDocument(let request): try setBucketDocument(request, context, &writer, &effects)
         case .changeAccess(let request): try changeAccess(request, context, &writer, &effects)
         case .checkObject(let request): try checkObject(request, writer)
+        case .checkEmpty(let request): try checkEmpty(request, writer)
+        case .setAttributes(let request): try setAttributes(request, context, &writer, &effects)
         case .trimChanges(let position): try trimChanges(before: position, context, &writer)
         case .setCursor(let request): try setCursor(request, &writer)
         case .abandonBodies(let ids): try abandonBodies(ids, context, &writer, &effects)

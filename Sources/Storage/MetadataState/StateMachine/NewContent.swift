@@ -122,7 +122,7 @@ extension MetadataStateMachine {
 extension MetadataChange {
     fileprivate var checksForLostParts: Bool {
         switch self {
-        case .renameObject, .completeMultipartUpload, .expireObjects: true
+        case .renameObject, .setAttributes, .completeMultipartUpload, .expireObjects: true
         default: false
         }
     }
