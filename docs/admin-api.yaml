@@ -1659,6 +1659,15 @@ components:
         last_index: { type: integer, minimum: 0 }
         version: { type: integer, minimum: 0 }
         supported_version: { type: integer, minimum: 0, description: The newest cluster version that the node supports. }
+        consistency:
+          type: object
+          description: The node's default consistency levels. A single node has none.
+          additionalProperties: false
+          required: [read, write, max_permission_age_ms]
+          properties:
+            read: { type: string, enum: [linearizable, bounded_staleness, eventual] }
+            write: { type: string, enum: [strong, eventual] }
+            max_permission_age_ms: { type: integer, minimum: 0 }
         digest: { type: string, description: The digest of the state at `applied_index`. Nodes at the same index have the same digest. }
         nodes:
           type: array

@@ -128,6 +128,7 @@ package struct AdminService: HTTPRequestHandler {
         status.restore = snapshots?.restore
         status.lastBackup = summary?.lastBackup
         status.programVersion = version
+        status.consistency = node?.consistency
         status.certificates = node?.certificateDocuments
         (status.disks, status.recentRequests) = (node?.disks.documents, node?.observations.recentRequests())
         return status

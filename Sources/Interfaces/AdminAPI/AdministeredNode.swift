@@ -1,3 +1,4 @@
+import AdminDocuments
 package import Backup
 package import Engines
 package import HTTP1Server
@@ -52,6 +53,13 @@ package struct AdministeredNode: Sendable {
     var single: LocalEngine? { engine as? LocalEngine }
     /// Nil on a single node.
     var replicated: ReplicatedEngine? { engine as? ReplicatedEngine }
+
+    var consistency: ClusterStatusDocument.Consistency? {
+        guard replicated != nil, let settings = configuration.metadata.replication else { return nil }
+        return ClusterStatusDocument.Consistency(
+            read: settings.readConsistency.rawValue, write: settings.writeConsistency.rawValue,
+            maxPermissionAgeMs: settings.permissionAgeMillisecondsMax)
+    }
 
     func read<Value: Sendable>(
         _ options: ReadOptions = .linearizable, _ body: @escaping @Sendable (Reader) throws(MetadataReadError) -> Value

@@ -12,6 +12,16 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         }
     }
 
+    /// The settings of the node that answers.
+    package struct Consistency: Codable, Sendable, Equatable {
+        package var read, write: String
+        package var maxPermissionAgeMs: Int
+
+        package init(read: String, write: String, maxPermissionAgeMs: Int) {
+            (self.read, self.write, self.maxPermissionAgeMs) = (read, write, maxPermissionAgeMs)
+        }
+    }
+
     /// What a member is for. Unlike its role, no election changes it.
     package enum Duty: String, Codable, Sendable, CaseIterable {
         case voter
@@ -176,6 +186,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var version: UInt32
     /// The newest version that the node knows.
     package var supportedVersion: UInt32
+    package var consistency: Consistency?
     package var digest: String
     package var nodes: [Node]
     package var operation: Operation?

@@ -191,11 +191,12 @@ final class TestCluster {
 
     func propose(
         _ operation: [UInt8], kind: SessionOperation.Kind = .metadata, on node: TestNode, level: WriteLevel = .majority,
-        within milliseconds: UInt64 = 10_000
+        checkedAt: LogIndex? = nil, within milliseconds: UInt64 = 10_000
     ) -> RequestToken {
         let token = token()
         let deadline = now.adding(milliseconds: milliseconds)
-        let proposal = Proposal(token: token, kind: kind, operation: operation, level: level, deadline: deadline)
+        let proposal = Proposal(
+            token: token, kind: kind, operation: operation, level: level, checkedAt: checkedAt, deadline: deadline)
         node.handle(.propose(proposal), at: now)
         return token
     }

@@ -1,5 +1,6 @@
 import Raft
 import ReplicaCore
+import SimulationKit
 import Testing
 
 @Suite("Writes that wait for more than a majority, or for less")
@@ -76,6 +77,26 @@ struct WriteLevelTests {
         try cluster.settle()
         #expect(try node.versionCount() == 1)
         try cluster.expectSound()
+    }
+
+    @Test("An eventual write waits for its outcome only behind a change of settings", arguments: [true, false], [true, false])
+    func eventualBehindSettings(onLeader: Bool, changesSettings: Bool) throws {
+        let cluster = try TestCluster.ready(3)
+        let leader = try #require(cluster.leader)
+        let node = try #require(onLeader ? leader : cluster.followers.first)
+        try cluster.putAndWait("first", 1, on: node)
+        try cluster.settle()
+        let checkedAt = try #require(leader.replica?.local.core.lastIndex)
+        for follower in cluster.followers { follower.holdsLog = true }
+        let put = try TestOperations.put("eventual", 2)
+        _ = cluster.propose(changesSettings ? TestOperations.bytes(TestOperations.setUp[1]) : put, on: leader)
+        cluster.run(milliseconds: 20)
+        let token = cluster.propose(put, on: node, level: .eventual, checkedAt: checkedAt)
+        cluster.run(milliseconds: 50)
+        #expect((node.outcomes[token] == nil) == changesSettings)
+        for follower in cluster.followers { follower.releaseLog(at: cluster.now) }
+        try cluster.settle()
+        #expect(node.outcomes[token] != nil)
     }
 
     @Test("A write that waited for a leader is forwarded and answered as soon as there is one")
